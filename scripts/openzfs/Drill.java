@@ -63,7 +63,7 @@ final class Drill extends TwoPools {
     sh("! zfs send $A/other@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/other");
     String token = sh("zfs get -Ho value receive_resume_token $B/other");
     sh("zfs send -nt " + token);
-    SnapshotOffer offer = a.offer(last);
+    SnapshotOffer offer = a.createOffer(last);
     for (String each : List.of(token, token.substring(0, 60))) {
       fails(
           Reason.REFUSED,
@@ -77,7 +77,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     sh("! zfs send -w $A/www/secret@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/raw");
     SnapshotOffer.StreamRequest raw = new SnapshotOffer.StreamRequest("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
-    fails(Reason.REFUSED, () -> a.offer(last).send(raw, OutputStream.nullOutputStream()));
+    fails(Reason.REFUSED, () -> a.createOffer(last).send(raw, OutputStream.nullOutputStream()));
   }
 
   void bookmarks() throws Exception {

@@ -16,13 +16,13 @@ final class InUnit {
     DatasetDriver to = open(words[0], words[2]);
     if (words[3].equals("copy")) {
       from.takeSnapshot(FIRST, null);
-      to.pull(FIRST, from.offer(FIRST), 1);
+      to.pull(FIRST, from.createOffer(FIRST), 1);
       return;
     }
     from.takeOffline(1);
     from.takeSnapshot(LAST, FIRST);
     from.convertToReplica(1);
-    to.pull(LAST, from.offer(LAST), 1);
+    to.pull(LAST, from.createOffer(LAST), 1);
     to.prepareToGoLive(LAST, 1);
     to.goLive(1);
     to.prune(Set.of(FIRST), Set.of(FIRST));
@@ -31,7 +31,7 @@ final class InUnit {
   private static DatasetDriver open(String kind, String top) throws IOException {
     Dataset.FileSystem system = Dataset.FileSystem.valueOf(kind.toUpperCase(Locale.ROOT));
     DatasetDriver driver = DatasetDrivers.create(new Dataset("www", system, top + "/www", top + "/copies"));
-    driver.check();
+    driver.checkHostRequirements();
     driver.recover(1);
     return driver;
   }

@@ -80,7 +80,7 @@ class TwoPools {
   static DatasetDriver open(String top) throws IOException {
     DatasetDriver driver =
         DatasetDrivers.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
-    driver.check();
+    driver.checkHostRequirements();
     driver.recover(1);
     return driver;
   }
@@ -102,7 +102,7 @@ class TwoPools {
   }
 
   void pull(DatasetDriver from, DatasetDriver to, long mostBytes) throws IOException {
-    SnapshotOffer offer = from.offer(last);
+    SnapshotOffer offer = from.createOffer(last);
     sent = 0;
     to.pull(
         last,

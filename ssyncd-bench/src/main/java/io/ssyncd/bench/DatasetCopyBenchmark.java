@@ -58,7 +58,7 @@ final class DatasetCopyBenchmark {
         try (DataHost one = DataHost.btrfs(round.resolve("1"), DISK_BYTES);
             DataHost two = DataHost.btrfs(round.resolve("2"), DISK_BYTES);
             DataHost three = DataHost.btrfs(round.resolve("3"), DISK_BYTES);
-            DaemonCluster cluster = cluster(round, List.of(one, two, three), method)) {
+            DaemonCluster cluster = createCluster(round, List.of(one, two, three), method)) {
           measure(cluster, List.of(one, two, three), method);
         }
         SystemBench.deleteRecursively(round);
@@ -68,7 +68,7 @@ final class DatasetCopyBenchmark {
     rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
   }
 
-  private static DaemonCluster cluster(Path round, List<DataHost> disks, CopyMethod method) {
+  private static DaemonCluster createCluster(Path round, List<DataHost> disks, CopyMethod method) {
     // All Raft logs and dataset replicas share one disk. The long election timeout makes a stalled
     // fsync show as latency instead of causing an election.
     ClusterSpec spec =
@@ -109,12 +109,12 @@ final class DatasetCopyBenchmark {
             .thenApply(unused -> LatencyBenchmark.secondsSince(start));
     // Measure latency one second at a time, because samples taken after the copy has finished would
     // improve the percentiles.
-    LatencySamples meanwhile = new LatencySamples(new long[0]);
+    LatencySamples latencyDuringCopy = new LatencySamples(new long[0]);
     for (int i = 0; !copied.isDone(); i++) {
-      meanwhile = meanwhile.concat(latency.measure("copy" + i, RATE, 1).toAll());
+      latencyDuringCopy = latencyDuringCopy.concat(latency.measure("copy" + i, RATE, 1).toAll());
     }
     rounds.add(method.word + "S", copied.join());
-    recordLatency(method.word, meanwhile);
+    recordLatency(method.word, latencyDuringCopy);
     disks.forEach(disk -> runShell(disk, "[ $(find . -type f -size 1000000c | wc -l) -ge 1000 ]"));
   }
 
@@ -159,13 +159,13 @@ final class DatasetCopyBenchmark {
     on.run("sh", "-ec", "cd \"$0\"; " + line, on.mountPoint().toString()).assertSuccess();
   }
 
-  private static void sendDatasetCommand(DaemonMember member, String verb) {
+  private static void sendDatasetCommand(DaemonMember member, String commandName) {
     try {
       ControlCall.Reply reply =
           ControlCall.send(
-              member.controlSocket(), ControlCall.request(verb).put("set", SET), TIMEOUT);
+              member.controlSocket(), ControlCall.request(commandName).put("set", SET), TIMEOUT);
       if (reply.exit() != 0) {
-        throw new IOException(verb + ": " + reply.error() + member.describe());
+        throw new IOException(commandName + ": " + reply.error() + member.describe());
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);

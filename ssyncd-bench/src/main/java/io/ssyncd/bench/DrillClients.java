@@ -45,21 +45,21 @@ final class DrillClients {
     private String requestBackendName(String balancer) throws IOException {
       byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
       InetSocketAddress at = new InetSocketAddress(balancer, port());
-      String answer = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
-      boolean served = answer.startsWith("HTTP/1.0 200") || answer.startsWith("HTTP/1.1 200");
+      String response = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
+      boolean served = response.startsWith("HTTP/1.0 200") || response.startsWith("HTTP/1.1 200");
       return served
-          ? answer.substring(answer.indexOf("\r\n\r\n") + 4).strip()
-          : "nobody (" + answer.lines().findFirst().orElse("no answer") + ")";
+          ? response.substring(response.indexOf("\r\n\r\n") + 4).strip()
+          : "nobody (" + response.lines().findFirst().orElse("no answer") + ")";
     }
   }
 
   /**
    * A client that reached a different backend although its previous backend still exists.
    *
-   * @param had the previous backend
+   * @param previousBackend the previous backend
    * @param reached the new backend
    */
-  record MovedClient(Client client, String had, String reached) {}
+  record MovedClient(Client client, String previousBackend, String reached) {}
 
   DrillClients(List<FarmChange> changes) {
     for (FarmChange change : changes) {
@@ -117,20 +117,21 @@ final class DrillClients {
       throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
-      Map<Client, Future<String>> answers = new LinkedHashMap<>();
+      Map<Client, Future<String>> responses = new LinkedHashMap<>();
       for (Client client : reached.keySet()) {
         if (changes.contains(client.change())) {
-          answers.put(client, threads.submit(() -> client.requestBackendName(balancer)));
+          responses.put(client, threads.submit(() -> client.requestBackendName(balancer)));
         }
       }
       List<MovedClient> moved = new ArrayList<>();
-      for (Map.Entry<Client, Future<String>> answer : answers.entrySet()) {
-        Client client = answer.getKey();
-        String now = answer.getValue().get();
+      for (Map.Entry<Client, Future<String>> response : responses.entrySet()) {
+        Client client = response.getKey();
+        String now = response.getValue().get();
         first.putIfAbsent(client, now);
-        String had = String.valueOf(reached.put(client, now));
-        if (!had.equals(now) && client.change().keepsBackend(client.service().path(), had)) {
-          moved.add(new MovedClient(client, had, now));
+        String previousBackend = String.valueOf(reached.put(client, now));
+        if (!previousBackend.equals(now)
+            && client.change().keepsBackend(client.service().path(), previousBackend)) {
+          moved.add(new MovedClient(client, previousBackend, now));
         }
       }
       return moved;

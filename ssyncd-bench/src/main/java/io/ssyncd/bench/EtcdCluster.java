@@ -68,17 +68,17 @@ final class EtcdCluster implements AutoCloseable {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS);
     while (System.nanoTime() < deadline) {
       for (int i = 0; i < hosts.size(); i++) {
-        processes.get(i).checkAlive();
+        processes.get(i).requireAlive();
         try {
           HttpRequest status =
               HttpRequest.newBuilder(URI.create(url(i, CLIENT_PORT) + "/v3/maintenance/status"))
                   .POST(HttpRequest.BodyPublishers.ofString("{}"))
                   .build();
-          JsonNode answer =
+          JsonNode response =
               JSON.readTree(client.send(status, HttpResponse.BodyHandlers.ofString()).body());
-          String leaderId = answer.path("leader").asText();
+          String leaderId = response.path("leader").asText();
           if (!leaderId.isEmpty()
-              && leaderId.equals(answer.path("header").path("member_id").asText())) {
+              && leaderId.equals(response.path("header").path("member_id").asText())) {
             return hosts.get(i);
           }
         } catch (java.net.ConnectException starting) {

@@ -63,15 +63,15 @@ final class FailoverBenchmark {
         balancers.crash(serving);
         JsonNode change = balancers.awaitFailover();
         awaitServed(clients, Instant.now());
-        List<FailoverClients.Response> answers = clients.responses();
-        Instant last = recordLongestOutage(answers, crashTime, results);
+        List<FailoverClients.Response> responses = clients.responses();
+        Instant last = recordLongestOutage(responses, crashTime, results);
         Instant elected = Instant.parse(change.path("at").asText());
         results.add("electedMs", millisBetween(last, elected));
         results.add(
             "writtenMs", millisBetween(last, elected) + change.path("verifiedMs").asDouble());
         results.add(
             "addressMs", millisBetween(last, elected) + change.path("ingestingMs").asDouble());
-        return answers.stream().filter(answer -> !answer.fromExpectedBackend()).count();
+        return responses.stream().filter(response -> !response.fromExpectedBackend()).count();
       }
     }
   }
@@ -87,12 +87,12 @@ final class FailoverBenchmark {
    * which the gap began.
    */
   private static Instant recordLongestOutage(
-      List<FailoverClients.Response> answers, Instant crashTime, BenchmarkResults results) {
+      List<FailoverClients.Response> responses, Instant crashTime, BenchmarkResults results) {
     Instant began = crashTime;
     double longest = 0;
-    for (int i = 1; i < answers.size(); i++) {
-      Instant last = answers.get(i - 1).at();
-      Instant next = answers.get(i).at();
+    for (int i = 1; i < responses.size(); i++) {
+      Instant last = responses.get(i - 1).at();
+      Instant next = responses.get(i).at();
       if (next.isAfter(crashTime) && millisBetween(last, next) > longest) {
         longest = millisBetween(last, next);
         began = last;

@@ -32,7 +32,7 @@ final class FailoverClients implements AutoCloseable {
   private final int count;
   private final int timeoutMs;
   private final Random random = new Random(1);
-  private final ConcurrentLinkedQueue<Response> answers = new ConcurrentLinkedQueue<>();
+  private final ConcurrentLinkedQueue<Response> receivedResponses = new ConcurrentLinkedQueue<>();
   private final ConcurrentLinkedQueue<String> failures = new ConcurrentLinkedQueue<>();
   private final ExecutorService requestPool = Executors.newCachedThreadPool();
   private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
@@ -80,12 +80,14 @@ final class FailoverClients implements AutoCloseable {
   private void sendRequest(int client) {
     try {
       byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
-      String answer = PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
-      String status = answer.lines().findFirst().orElse("nothing");
+      String response =
+          PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
+      String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String fromExpectedBackend =
             FarmChange.backendName(FailoverCluster.backend(service, client));
-        answers.add(new Response(Instant.now(), answer.endsWith("\r\n\r\n" + fromExpectedBackend)));
+        receivedResponses.add(
+            new Response(Instant.now(), response.endsWith("\r\n\r\n" + fromExpectedBackend)));
       } else {
         failures.add(Instant.now() + " " + status);
       }
@@ -96,7 +98,7 @@ final class FailoverClients implements AutoCloseable {
 
   /** Returns the number of successful responses received after the given time. */
   long countResponsesSince(Instant time) {
-    return answers.stream().filter(answer -> answer.at().isAfter(time)).count();
+    return receivedResponses.stream().filter(response -> response.at().isAfter(time)).count();
   }
 
   /** Returns the time and the reason of each failed request. */
@@ -106,7 +108,7 @@ final class FailoverClients implements AutoCloseable {
 
   /** Returns all successful responses so far, in order of arrival. */
   List<Response> responses() {
-    List<Response> sorted = new ArrayList<>(answers);
+    List<Response> sorted = new ArrayList<>(receivedResponses);
     sorted.sort(Comparator.comparing(Response::at));
     return sorted;
   }

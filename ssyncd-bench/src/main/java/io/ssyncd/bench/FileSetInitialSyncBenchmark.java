@@ -50,17 +50,18 @@ final class FileSetInitialSyncBenchmark {
   private void runRound(Path round) throws IOException {
     ClusterSpec spec = SystemBench.threeMemberSpec(round.resolve("ssyncd")).slowPounds();
     for (String member : List.of("lb1", "lb2", "lb3")) {
-      Path own = Files.createDirectory(round.resolve(member));
+      Path memberDirectory = Files.createDirectory(round.resolve(member));
       spec.addMemberConfigLine(
-          member, "files.sets." + SET + " { path = \"" + own + "\", collect = by-hand }");
+          member,
+          "files.sets." + SET + " { path = \"" + memberDirectory + "\", collect = by-hand }");
     }
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
       latency.measure("warm", RATE, SECONDS);
-      ReplicationLatencyProbe.Latencies alone = latency.measure("alone", RATE, SECONDS);
-      rounds.add("aloneP50Ms", alone.toAll().percentileMs(50));
-      rounds.add("aloneP99Ms", alone.toAll().percentileMs(99));
+      ReplicationLatencyProbe.Latencies baseline = latency.measure("alone", RATE, SECONDS);
+      rounds.add("aloneP50Ms", baseline.toAll().percentileMs(50));
+      rounds.add("aloneP99Ms", baseline.toAll().percentileMs(99));
 
       createRandomFiles(round.resolve(leader.name()));
       long start = System.nanoTime();
@@ -68,11 +69,13 @@ final class FileSetInitialSyncBenchmark {
           CompletableFuture.supplyAsync(() -> publishFileSet(leader))
               .thenApply(ExternalCommand.Result::assertSuccess)
               .thenApply(unused -> LatencyBenchmark.secondsSince(start));
-      ReplicationLatencyProbe.Latencies filling =
+      ReplicationLatencyProbe.Latencies duringInitialSync =
           latency.measure("filling", RATE, (int) TIMEOUT.toSeconds(), written::isDone);
-      rounds.add("fillingP50Ms", filling.toAll().percentileMs(50));
-      rounds.add("fillingP99Ms", filling.toAll().percentileMs(99));
-      rounds.add("p99Ratio", filling.toAll().percentileMs(99) / alone.toAll().percentileMs(99));
+      rounds.add("fillingP50Ms", duringInitialSync.toAll().percentileMs(50));
+      rounds.add("fillingP99Ms", duringInitialSync.toAll().percentileMs(99));
+      rounds.add(
+          "p99Ratio",
+          duringInitialSync.toAll().percentileMs(99) / baseline.toAll().percentileMs(99));
       rounds.add("filledS", written.join());
     }
     SystemBench.deleteRecursively(round);

@@ -150,7 +150,7 @@ final class HaproxyPeers implements AutoCloseable {
       SessionKeyGenerator keys, int entries, int keysPerRequest, int sender, int senderCount)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
-      InputStream answers = Channels.newInputStream(channel);
+      InputStream responses = Channels.newInputStream(channel);
       int batch = PIPELINED * keysPerRequest;
       for (int from = sender * batch; from < entries; from += senderCount * batch) {
         StringBuilder requests = new StringBuilder();
@@ -171,7 +171,7 @@ final class HaproxyPeers implements AutoCloseable {
         while (out.hasRemaining()) {
           channel.write(out);
         }
-        awaitResponses(answers, count);
+        awaitResponses(responses, count);
       }
     }
   }
@@ -204,7 +204,7 @@ final class HaproxyPeers implements AutoCloseable {
   private void awaitEntryCount(long entries) throws IOException, InterruptedException {
     for (int i = 0; i < processes.size(); i++) {
       while (readEntryCount(i) < entries) {
-        processes.get(i).checkAlive();
+        processes.get(i).requireAlive();
         TimeUnit.MILLISECONDS.sleep(2);
       }
     }
@@ -213,11 +213,11 @@ final class HaproxyPeers implements AutoCloseable {
   private long readEntryCount(int process) throws IOException, InterruptedException {
     try (SocketChannel channel = connect(socket(process))) {
       channel.write(ByteBuffer.wrap("show table\n".getBytes(StandardCharsets.US_ASCII)));
-      ByteArrayOutputStream answer = new ByteArrayOutputStream();
-      Channels.newInputStream(channel).transferTo(answer);
-      Matcher used = USED.matcher(answer.toString(StandardCharsets.US_ASCII));
+      ByteArrayOutputStream response = new ByteArrayOutputStream();
+      Channels.newInputStream(channel).transferTo(response);
+      Matcher used = USED.matcher(response.toString(StandardCharsets.US_ASCII));
       if (!used.find()) {
-        throw new IOException("HAProxy has no table: " + answer);
+        throw new IOException("HAProxy has no table: " + response);
       }
       return Long.parseLong(used.group(1));
     }

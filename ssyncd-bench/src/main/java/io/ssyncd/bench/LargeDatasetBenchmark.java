@@ -62,7 +62,7 @@ final class LargeDatasetBenchmark {
       try (DataHost one = DataHost.btrfs(round.resolve("1"), diskBytes);
           DataHost two = DataHost.btrfs(round.resolve("2"), diskBytes);
           DataHost three = DataHost.btrfs(round.resolve("3"), diskBytes);
-          DaemonCluster cluster = cluster(round, List.of(one, two, three))) {
+          DaemonCluster cluster = createCluster(round, List.of(one, two, three))) {
         new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds).measure(directories);
       }
       SystemBench.deleteRecursively(round);
@@ -72,7 +72,7 @@ final class LargeDatasetBenchmark {
     rounds.write(out);
   }
 
-  private static DaemonCluster cluster(Path round, List<DataHost> disks) {
+  private static DaemonCluster createCluster(Path round, List<DataHost> disks) {
     ClusterSpec spec = SystemBench.spec(round).defaultElectionTimeout().tls();
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.onLoopback(disks.size())) {
@@ -107,13 +107,13 @@ final class LargeDatasetBenchmark {
     time("changeS", () -> replicate(leader));
     verifyCopies(checksum);
 
-    DaemonMember old = awaitServing();
+    DaemonMember formerLeader = awaitServing();
     DaemonMember successor =
-        cluster.members().stream().filter(m -> m != old).findFirst().orElseThrow();
-    checksum = overwriteFiles(old);
+        cluster.members().stream().filter(m -> m != formerLeader).findFirst().orElseThrow();
+    checksum = overwriteFiles(formerLeader);
     time("handoverS", () -> request(successor, switchToMaster()));
     verify(awaitServing(), "live", checksum);
-    awaitCopies();
+    awaitReplicasUpToDate();
 
     DaemonMember victim = awaitServing();
     time(
@@ -130,7 +130,7 @@ final class LargeDatasetBenchmark {
         "rejoinS",
         () -> {
           victim.start();
-          awaitCopies();
+          awaitReplicasUpToDate();
         });
     verifyCopies(checksum);
   }
@@ -139,7 +139,7 @@ final class LargeDatasetBenchmark {
     time("startS", () -> request(leader, datasetRequest("data-start")));
     long term = term();
     CpuTime before = cpuTime();
-    time("firstCopyS", this::awaitCopies);
+    time("firstCopyS", this::awaitReplicasUpToDate);
     CpuTime after = cpuTime();
     rounds.add("firstCopyDaemonCpuS", after.daemons() - before.daemons());
     rounds.add("firstCopyBtrfsCpuS", after.children() - before.children());
@@ -163,7 +163,7 @@ final class LargeDatasetBenchmark {
 
   private void replicate(DaemonMember leader) {
     request(leader, datasetRequest("data-snapshot"));
-    awaitCopies();
+    awaitReplicasUpToDate();
   }
 
   private DaemonMember awaitServing() {
@@ -183,7 +183,7 @@ final class LargeDatasetBenchmark {
         .findFirst();
   }
 
-  private void awaitCopies() {
+  private void awaitReplicasUpToDate() {
     cluster.awaitThat(
         "both standbys have the newest generation",
         () ->
@@ -221,16 +221,16 @@ final class LargeDatasetBenchmark {
   }
 
   private CpuTime cpuTime() throws IOException {
-    long own = 0;
+    long daemonTicks = 0;
     long children = 0;
     for (DaemonMember member : cluster.members()) {
       String stat = Files.readString(Path.of("/proc/" + member.daemon().pid() + "/stat"));
       // After the command name, index 11 is utime, followed by stime, cutime and cstime.
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-      own += Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
+      daemonTicks += Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
       children += Long.parseLong(fields[13]) + Long.parseLong(fields[14]);
     }
-    return new CpuTime(own / TICKS_PER_SECOND, children / TICKS_PER_SECOND);
+    return new CpuTime(daemonTicks / TICKS_PER_SECOND, children / TICKS_PER_SECOND);
   }
 
   private void time(String name, Runnable phase) {
@@ -251,8 +251,8 @@ final class LargeDatasetBenchmark {
     return ControlCall.request("switch").put("to", "master");
   }
 
-  private static ObjectNode datasetRequest(String verb) {
-    return ControlCall.request(verb).put("set", SET);
+  private static ObjectNode datasetRequest(String commandName) {
+    return ControlCall.request(commandName).put("set", SET);
   }
 
   private void request(DaemonMember member, ObjectNode request) {

@@ -48,11 +48,11 @@ final class LatencyBenchmark {
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     ReplicationLatencyProbe.Latencies first = latency.measure("first", RATE, FIRST_SECONDS);
     rounds.add("first15sP50Ms", first.toAll().percentileMs(50));
-    ReplicationLatencyProbe.Latencies then = latency.measure("then", RATE, SECONDS);
-    rounds.add("p50Ms", then.toAll().percentileMs(50));
-    rounds.add("p99Ms", then.toAll().percentileMs(99));
-    rounds.add("toMajorityP50Ms", then.toMajority().percentileMs(50));
-    rounds.add("toldLateP99Ms", then.toPound().percentileMs(99));
+    ReplicationLatencyProbe.Latencies steadyState = latency.measure("then", RATE, SECONDS);
+    rounds.add("p50Ms", steadyState.toAll().percentileMs(50));
+    rounds.add("p99Ms", steadyState.toAll().percentileMs(99));
+    rounds.add("toMajorityP50Ms", steadyState.toMajority().percentileMs(50));
+    rounds.add("toldLateP99Ms", steadyState.toPound().percentileMs(99));
     rounds.add(
         "p50MsAt20", latency.measure("slow", SLOW_RATE, SLOW_SECONDS).toAll().percentileMs(50));
     DaemonMember killed = cluster.followers().get(0);

@@ -30,7 +30,7 @@ final class MeasuredProcess implements AutoCloseable {
   }
 
   /** Throws an exception with the last lines of the process's log if the process has exited. */
-  void checkAlive() throws IOException {
+  void requireAlive() throws IOException {
     if (!process.isAlive()) {
       List<String> lines = Files.readAllLines(log);
       throw new IOException(

@@ -45,13 +45,13 @@ public final class PoundDrill {
   private final DaemonCluster cluster;
   private final List<DrillPound> pounds = new ArrayList<>();
   private final DrillClients clients;
-  private final PoundDrillReport table;
+  private final PoundDrillReport report;
 
   private PoundDrill(Path binary, List<FarmChange> changes, DaemonCluster cluster) {
     this.changes = changes;
     this.cluster = cluster;
     this.clients = new DrillClients(changes);
-    this.table = new PoundDrillReport(changes, clients);
+    this.report = new PoundDrillReport(changes, clients);
     for (DaemonMember member : balancers()) {
       changes.forEach(change -> pounds.add(new DrillPound(binary, member, change)));
     }
@@ -74,13 +74,13 @@ public final class PoundDrill {
     }
     // Avoid /tmp, because each balancer mounts a private /tmp that would hide the directory.
     Path directory = Files.createTempDirectory(Path.of("/var/tmp"), "ssyncd-drill");
-    boolean stayed;
+    boolean passed;
     try {
-      stayed = run(Path.of(args[0]), chosen, directory);
+      passed = run(Path.of(args[0]), chosen, directory);
     } finally {
       SystemBench.deleteRecursively(directory);
     }
-    System.exit(stayed ? 0 : 1);
+    System.exit(passed ? 0 : 1);
   }
 
   private static boolean run(Path pound, List<FarmChange> changes, Path directory)
@@ -111,7 +111,7 @@ public final class PoundDrill {
         } finally {
           drill.pounds.forEach(DrillPound::close);
         }
-        return drill.table.print(System.out);
+        return drill.report.print(System.out);
       }
     }
   }
@@ -220,7 +220,7 @@ public final class PoundDrill {
 
   private void checkClients(String step, DaemonMember leader, List<FarmChange> which)
       throws InterruptedException {
-    table.addStep(step, which, clients.sendRequests(leader.host().address(), which));
+    report.addStep(step, which, clients.sendRequests(leader.host().address(), which));
     awaitSessionsReplicated();
   }
 

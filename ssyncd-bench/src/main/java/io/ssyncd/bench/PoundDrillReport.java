@@ -77,7 +77,7 @@ final class PoundDrillReport {
                     step.name(),
                     one.client().key(),
                     one.client().service().path(),
-                    one.had(),
+                    one.previousBackend(),
                     one.reached()));
   }
 }

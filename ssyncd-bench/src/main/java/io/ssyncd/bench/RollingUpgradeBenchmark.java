@@ -41,7 +41,9 @@ final class RollingUpgradeBenchmark {
         balancers.restartWithRelease(serving, to);
         FailoverBenchmark.awaitServed(clients, Instant.now());
         long moved =
-            clients.responses().stream().filter(answer -> !answer.fromExpectedBackend()).count();
+            clients.responses().stream()
+                .filter(response -> !response.fromExpectedBackend())
+                .count();
         out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
         out.put("sessions", sessions);
         out.put("seconds", Duration.between(began, Instant.now()).toSeconds());

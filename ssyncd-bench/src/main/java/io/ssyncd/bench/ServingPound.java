@@ -55,16 +55,16 @@ final class ServingPound implements AutoCloseable {
       pound = host.call(() -> PoundProcess.startReal(member.directory().resolve("pound"), farm));
       http = null;
     } else {
-      PoundSimulatorProcess standIn =
+      PoundSimulatorProcess simulator =
           PoundSimulatorProcess.start(
               member.directory().resolve("pound"), farm, "--moves-buffer", Boolean.toString(true));
-      pound = standIn;
-      http = host.call(() -> startHttpServer(standIn));
+      pound = simulator;
+      http = host.call(() -> startHttpServer(simulator));
     }
   }
 
-  private HttpServer startHttpServer(PoundSimulatorProcess standIn) throws IOException {
-    Farm.Listener listener = standIn.farm().listeners().get(0);
+  private HttpServer startHttpServer(PoundSimulatorProcess simulator) throws IOException {
+    Farm.Listener listener = simulator.farm().listeners().get(0);
     Farm.Service service = listener.services().get(0);
     HttpServer server =
         HttpServer.create(new InetSocketAddress(listener.address(), listener.port()), BACKLOG);
@@ -81,7 +81,7 @@ final class ServingPound implements AutoCloseable {
               return;
             }
             String key = cookie.substring(service.id().length() + 1);
-            int backend = Integer.parseInt(standIn.command("request 0/0 " + key));
+            int backend = Integer.parseInt(simulator.command("request 0/0 " + key));
             byte[] name = name(service.backends().get(backend));
             exchange.sendResponseHeaders(200, name.length);
             exchange.getResponseBody().write(name);

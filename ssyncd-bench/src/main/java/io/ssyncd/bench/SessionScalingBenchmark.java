@@ -119,15 +119,15 @@ final class SessionScalingBenchmark {
   private static void measureSnapshot(
       DaemonCluster cluster, DaemonMember leader, int size, ObjectNode out) throws IOException {
     long before = countCompletedPurges(leader);
-    try (ReplicationGapMonitor silences =
+    try (ReplicationGapMonitor gapMonitor =
         new ReplicationGapMonitor(cluster, leader, "during" + size)) {
       CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> purge(leader));
       cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
-      silences.reset();
+      gapMonitor.reset();
       long start = System.nanoTime();
       purge.join();
       put(out, "snapshotS", LatencyBenchmark.secondsSince(start));
-      put(out, "longestSilenceMs", silences.longestGapMs());
+      put(out, "longestSilenceMs", gapMonitor.longestGapMs());
     }
   }
 

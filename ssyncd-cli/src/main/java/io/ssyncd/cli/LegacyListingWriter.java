@@ -75,7 +75,7 @@ public final class LegacyListingWriter {
   private String formatKey(RecordView item) {
     if (item.isKeyHidden()) {
       hiddenKeyCount++;
-      return "hidden-" + item.name();
+      return "hidden-" + item.keyAlias();
     }
     return TerminalEscaper.escapeBytes(item.key());
   }
@@ -85,7 +85,7 @@ public final class LegacyListingWriter {
     RecordView item = new RecordView(json);
     if (item.hasText()) {
       writeGenericRecord(item);
-    } else if (item.hasStampsMs()) {
+    } else if (item.hasPacketTimestamps()) {
       writeRecentEntry(json);
     } else {
       writeSession(json);
@@ -111,8 +111,8 @@ public final class LegacyListingWriter {
     StringBuilder line = new StringBuilder(" src: ").append(item.address());
     line.append("ttl: ").append(item.ttl());
     line.append(" last seen: ").append(item.lastSeenMs());
-    line.append(" old packets: ").append(item.stampsMs().size());
-    item.stampsMs().forEach(stamp -> line.append(' ').append(stamp));
+    line.append(" old packets: ").append(item.packetTimestampsMs().size());
+    item.packetTimestampsMs().forEach(stamp -> line.append(' ').append(stamp));
     writeUtf8(line.append('\n').toString());
   }
 

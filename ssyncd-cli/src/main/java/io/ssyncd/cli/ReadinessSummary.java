@@ -2,8 +2,8 @@ package io.ssyncd.cli;
 
 import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.MemberView.Readiness;
-import io.ssyncd.cli.response.MemberView.Subject;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,17 +43,17 @@ public final class ReadinessSummary {
 
   /** Returns whether the member reports that it is in maintenance mode. */
   public static boolean isInMaintenance(MemberView member) {
-    return member.readiness().subjects().stream()
-        .anyMatch(subject -> subject.subject().equals(MemberReadiness.MAINTENANCE));
+    return member.readiness().components().stream()
+        .anyMatch(subject -> subject.componentName().equals(MemberReadiness.MAINTENANCE));
   }
 
   /**
    * Returns the member's readiness problem with the worst impact on a failover, if any. Problems
    * without an impact, and limitations that the operator configured deliberately, are ignored.
    */
-  public static Optional<Subject> worstProblem(MemberView member) {
-    Subject worst = null;
-    for (Subject subject : member.readiness().subjects()) {
+  public static Optional<ComponentReadiness> worstProblem(MemberView member) {
+    ComponentReadiness worst = null;
+    for (ComponentReadiness subject : member.readiness().components()) {
       if (!subject.deliberate() && impactRank(subject) > (worst == null ? 0 : impactRank(worst))) {
         worst = subject;
       }
@@ -65,7 +65,7 @@ public final class ReadinessSummary {
    * Ranks a readiness problem by its impact on a failover; higher is worse. An unknown impact,
    * which a later release may report, ranks the same as a loss of replicated state.
    */
-  private static int impactRank(Subject subject) {
+  private static int impactRank(ComponentReadiness subject) {
     return switch (subject.impact()) {
       case "none" -> 0;
       case "delay" -> 1;
@@ -84,7 +84,7 @@ public final class ReadinessSummary {
     for (MemberView member : status.members()) {
       Readiness readiness = member.readiness();
       boolean older = !readiness.reported();
-      for (Subject subject : readiness.subjects()) {
+      for (ComponentReadiness subject : readiness.components()) {
         if (older || subject.deliberate()) {
           lines.add(
               "A failover to "
@@ -92,7 +92,7 @@ public final class ReadinessSummary {
                   + " would "
                   + describeImpact(subject)
                   + " ("
-                  + subject.subject()
+                  + subject.componentName()
                   + "): "
                   + subject.reason()
                   + ".");
@@ -105,8 +105,8 @@ public final class ReadinessSummary {
   /**
    * Returns the impact of a readiness problem as a verb phrase that completes "A failover would".
    */
-  public static String describeImpact(Subject subject) {
-    String name = subject.subject();
+  public static String describeImpact(ComponentReadiness subject) {
+    String name = subject.componentName();
     boolean stored = name.startsWith("files") || name.startsWith("dataset");
     return switch (subject.impact()) {
       case "delay" -> "be delayed";

@@ -49,11 +49,13 @@ public final class SessionLocationText {
    */
   public static String backendLabelWithAvailability(RecordView session) {
     return backendLabel(session)
-        + (hasLocalService(session) && !session.backendHere() ? NOT_ON_THIS_HOST : "");
+        + (hasLocalService(session) && !session.isBackendConfiguredLocally()
+            ? NOT_ON_THIS_HOST
+            : "");
   }
 
   /** Returns whether the session's service is configured on this host. */
   public static boolean hasLocalService(RecordView session) {
-    return session.serviceHere();
+    return session.isServiceConfiguredLocally();
   }
 }

@@ -75,7 +75,7 @@ public final class StatusSummary {
     if (!unreachable.isEmpty()) {
       return "NOT IN SYNC: cannot reach " + joinNames(unreachable);
     }
-    if (!status.quorum()) {
+    if (!status.hasQuorum()) {
       return "NOT IN SYNC: no change can be committed without a quorum";
     }
     return behind.isEmpty()
@@ -96,7 +96,7 @@ public final class StatusSummary {
             + " voters reachable, "
             + quorumSize(status)
             + " needed";
-    if (!status.quorum()) {
+    if (!status.hasQuorum()) {
       return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
     }
     long inMaintenance = countInMaintenance(status);
@@ -150,9 +150,9 @@ public final class StatusSummary {
   public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> differing = new ArrayList<>();
     for (FileSetSummary set : status.files()) {
-      if (!set.equal()) {
+      if (!set.isEqualOnAllMembers()) {
         List<String> members = new ArrayList<>();
-        set.apart().forEach(member -> members.add(formatName.apply(member)));
+        set.differingMembers().forEach(member -> members.add(formatName.apply(member)));
         differing.add(
             formatName.apply(set.name())
                 + (set.isUnpublished()
@@ -169,7 +169,7 @@ public final class StatusSummary {
   /** Returns a summary that names the members for which a rolling upgrade is waiting. */
   public static String describeUpgrade(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();
-    status.awaited().forEach(member -> awaited.add(formatName.apply(member)));
+    status.membersAwaitingUpgrade().forEach(member -> awaited.add(formatName.apply(member)));
     return "waiting for "
         + joinNames(awaited)
         + "; do not change pound.cfg until all members run this release";

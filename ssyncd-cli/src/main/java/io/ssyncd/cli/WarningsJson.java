@@ -26,7 +26,7 @@ public final class WarningsJson {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
     node.put("code", warning.code());
     node.put("text", warning.text());
-    node.put("severity", WarningCatalogue.severityOf(warning).word());
+    node.put("severity", WarningCatalogue.severityOf(warning).lowerCaseName());
     node.put("advice", WarningCatalogue.adviceFor(warning));
     ObjectNode fields = node.putObject("fields");
     warning.fields().forEach(fields::put);

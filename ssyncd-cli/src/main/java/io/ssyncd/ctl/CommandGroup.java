@@ -39,7 +39,7 @@ import java.util.Map;
  * class {@code <Name>Command} and list the class here.
  */
 enum CommandGroup {
-  SEE(
+  CHECK_CLUSTER(
       "Check the cluster",
       StatusCommand.class,
       HealthCommand.class,
@@ -47,14 +47,14 @@ enum CommandGroup {
       MembersCommand.class,
       SupportCommand.class,
       HelpCommand.class),
-  LOOK(
+  INSPECT_RECORDS(
       "Inspect replicated records",
       ShowCommand.class,
       CountCommand.class,
       DigestCommand.class,
       DiffCommand.class),
-  FIND("Trace a client", FindCommand.class, HistoryCommand.class, WatchCommand.class),
-  SERVE(
+  TRACE_CLIENT("Trace a client", FindCommand.class, HistoryCommand.class, WatchCommand.class),
+  OPERATE_BALANCER(
       "Operate a balancer",
       WriteCommand.class,
       SwitchCommand.class,
@@ -64,11 +64,11 @@ enum CommandGroup {
       QuitCommand.class),
   FILES("Manage file sets", FilesCommand.class),
   DATA("Manage datasets", DataCommand.class),
-  COLLECT("Choose what is replicated", StartCommand.class, StopCommand.class),
-  FORGET("Delete records", ClearCommand.class, PurgeCommand.class),
-  CHANGE("Change the membership", MemberCommand.class),
-  COME("Migrate from the C++ ssyncd", ImportCommand.class),
-  KEEP("Back up and restore", SnapshotCommand.class);
+  SELECT_REPLICATION("Choose what is replicated", StartCommand.class, StopCommand.class),
+  DELETE_RECORDS("Delete records", ClearCommand.class, PurgeCommand.class),
+  MEMBERSHIP("Change the membership", MemberCommand.class),
+  MIGRATION("Migrate from the C++ ssyncd", ImportCommand.class),
+  BACKUP("Back up and restore", SnapshotCommand.class);
 
   private static final String SUFFIX = "Command";
 
@@ -92,8 +92,8 @@ enum CommandGroup {
   /** Maps each command name to its class, in the order of the help output. */
   static Map<String, Class<?>> allCommandsByName() {
     Map<String, Class<?>> all = new LinkedHashMap<>();
-    for (CommandGroup topic : values()) {
-      topic.commands.forEach(command -> all.put(commandName(command), command));
+    for (CommandGroup group : values()) {
+      group.commands.forEach(command -> all.put(commandName(command), command));
     }
     return all;
   }
@@ -108,8 +108,8 @@ enum CommandGroup {
     List<String> words = Arrays.asList(args);
     List<Class<?>> named = new ArrayList<>();
     all.forEach(
-        (verb, command) -> {
-          if (words.contains(verb)) {
+        (name, command) -> {
+          if (words.contains(name)) {
             named.add(command);
           }
         });

@@ -51,14 +51,14 @@ final class CtlCdsTrainingRun {
     try (ServerSocketChannel daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       daemon.bind(UnixDomainSocketAddress.of(socket));
       Threads.startDaemon("daemon", () -> serveCannedResponses(daemon));
-      PrintStream nowhere =
+      PrintStream discardedOutput =
           new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
       for (String[] line : TRAINING_COMMANDS) {
         String[] all = new String[line.length + 2];
         all[0] = "--socket";
         all[1] = socket.toString();
         System.arraycopy(line, 0, all, 2, line.length);
-        Main.run(nowhere, nowhere, all);
+        Main.run(discardedOutput, discardedOutput, all);
       }
     } finally {
       Files.deleteIfExists(socket);
@@ -71,8 +71,8 @@ final class CtlCdsTrainingRun {
       try (SocketChannel client = daemon.accept()) {
         String request =
             new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8)).readLine();
-        boolean many = request.contains("\"show\"") || request.contains("\"count\"");
-        String reply = (many ? ITEM : "") + "{'exit':0,'result':" + STATUS + "}\n";
+        boolean streamsItems = request.contains("\"show\"") || request.contains("\"count\"");
+        String reply = (streamsItems ? ITEM : "") + "{'exit':0,'result':" + STATUS + "}\n";
         ByteBuffer bytes =
             ByteBuffer.wrap(reply.replace('\'', '"').getBytes(StandardCharsets.UTF_8));
         while (bytes.hasRemaining()) {

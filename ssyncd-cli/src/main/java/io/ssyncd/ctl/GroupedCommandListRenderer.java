@@ -28,19 +28,19 @@ final class GroupedCommandListRenderer implements IHelpSectionRenderer {
             + 2;
     int width = help.commandSpec().usageMessage().width();
     StringBuilder out = new StringBuilder();
-    for (CommandGroup topic : CommandGroup.values()) {
-      out.append(help.colorScheme().text("@|bold " + topic.heading() + ":|@%n".formatted()));
+    for (CommandGroup group : CommandGroup.values()) {
+      out.append(help.colorScheme().text("@|bold " + group.heading() + ":|@%n".formatted()));
       TextTable table =
           TextTable.forColumns(
               help.colorScheme(),
               new Column(names, INDENT, Overflow.SPAN),
               new Column(width - names, 0, Overflow.WRAP));
       Map<String, CommandLine> commands = help.commandSpec().subcommands();
-      for (String verb : topic.commandNames()) {
-        CommandLine command = commands.get(verb);
+      for (String commandName : group.commandNames()) {
+        CommandLine command = commands.get(commandName);
         if (command != null) {
           table.addRowValues(
-              help.colorScheme().commandText(verb),
+              help.colorScheme().commandText(commandName),
               help.colorScheme().text(command.getCommandSpec().usageMessage().description()[0]));
         }
       }

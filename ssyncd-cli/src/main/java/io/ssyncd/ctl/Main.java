@@ -134,17 +134,17 @@ public final class Main implements Runnable, CliContext.Provider {
   }
 
   /** Returns the command names grouped by help heading, in the order of the help output. */
-  public static Map<String, List<String>> topics() {
+  public static Map<String, List<String>> commandNamesByHeading() {
     Map<String, List<String>> topics = new LinkedHashMap<>();
-    for (CommandGroup topic : CommandGroup.values()) {
-      topics.put(topic.heading(), topic.commandNames());
+    for (CommandGroup group : CommandGroup.values()) {
+      topics.put(group.heading(), group.commandNames());
     }
     return topics;
   }
 
-  private CommandLine commandLine(List<Class<?>> verbs) {
+  private CommandLine commandLine(List<Class<?>> commandClasses) {
     CommandLine line = new CommandLine(this);
-    verbs.forEach(line::addSubcommand);
+    commandClasses.forEach(line::addSubcommand);
     line.setCaseInsensitiveEnumValuesAllowed(true);
     // Expanding @FILE arguments would let a sudo user read any file through the error messages.
     line.setExpandAtFiles(false);
@@ -152,7 +152,7 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
     line.setColorScheme(TerminalColours.helpColourScheme());
     line.setParameterExceptionHandler(new UsageErrorHandler());
-    if (verbs.size() > 1) {
+    if (commandClasses.size() > 1) {
       GroupedCommandListRenderer.install(
           line); // The grouped command list is needed only when several commands are loaded.
     }

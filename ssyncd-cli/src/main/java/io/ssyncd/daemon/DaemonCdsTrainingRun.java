@@ -59,16 +59,16 @@ final class DaemonCdsTrainingRun {
       authority.issue(member, 1, directory);
       start(member, ports);
     }
-    List<CompletableFuture<Integer>> ends =
+    List<CompletableFuture<Integer>> exitCodes =
         daemons.stream().map(daemon -> CompletableFuture.supplyAsync(() -> run(daemon))).toList();
-    boolean led = awaitLeader();
-    if (led) {
+    boolean leaderElected = awaitLeader();
+    if (leaderElected) {
       pounds.forEach(pound -> pound.generateTraffic(CLIENTS, "client-"));
     }
     daemons.forEach(DaemonRunner::requestStop);
-    ends.forEach(CompletableFuture::join);
+    exitCodes.forEach(CompletableFuture::join);
     pounds.forEach(PoundSimulator::close);
-    return led;
+    return leaderElected;
   }
 
   private static List<Integer> findFreePorts() throws IOException {
@@ -80,13 +80,14 @@ final class DaemonCdsTrainingRun {
 
   private void start(String member, List<Integer> ports)
       throws IOException, PoundCfgException, SettingsException {
-    Path own = Files.createDirectory(directory.resolve(member));
+    Path memberDirectory = Files.createDirectory(directory.resolve(member));
     Farm farm = Farm.ofSpec(FARM, "2x600");
-    Path poundCfg = Files.writeString(own.resolve("pound.cfg"), PoundCfgWriter.write(farm));
+    Path poundCfg =
+        Files.writeString(memberDirectory.resolve("pound.cfg"), PoundCfgWriter.write(farm));
     // Backdate pound.cfg, because the simulated Pound runs in this process and would otherwise seem
     // to have started before its configuration was written.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
-    pounds.add(PoundSimulator.start(farm, own, PoundSimulator.Options.DEFAULT));
+    pounds.add(PoundSimulator.start(farm, memberDirectory, PoundSimulator.Options.DEFAULT));
     String config =
         """
         ssyncd {
@@ -105,10 +106,12 @@ final class DaemonCdsTrainingRun {
         }
         """
             .formatted(member, directory, ports.get(0), ports.get(1));
-    Path file = Files.writeString(own.resolve("ssyncd.conf"), config);
+    Path file = Files.writeString(memberDirectory.resolve("ssyncd.conf"), config);
     Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
-    daemons.add(DaemonRunner.unnamed(settings, FilePermissionMonitor.forDaemon(settings, file)));
+    daemons.add(
+        DaemonRunner.createWithoutProcessName(
+            settings, FilePermissionMonitor.forDaemon(settings, file)));
   }
 
   private static int run(DaemonRunner daemon) {

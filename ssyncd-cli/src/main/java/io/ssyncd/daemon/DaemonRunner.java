@@ -43,7 +43,7 @@ final class DaemonRunner {
 
   private final FilePermissionMonitor files;
   private final boolean setsProcessName;
-  private final CompletableFuture<Integer> end = new CompletableFuture<>();
+  private final CompletableFuture<Integer> exitCode = new CompletableFuture<>();
   private volatile Settings settings;
   private @Nullable MetricsServer metrics;
 
@@ -61,7 +61,7 @@ final class DaemonRunner {
    * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
    * mistake it for the real daemon.
    */
-  static DaemonRunner unnamed(Settings settings, FilePermissionMonitor files) {
+  static DaemonRunner createWithoutProcessName(Settings settings, FilePermissionMonitor files) {
     return new DaemonRunner(settings, files, /* setsProcessName= */ false);
   }
 
@@ -73,7 +73,7 @@ final class DaemonRunner {
 
   /** Makes {@link #run} shut down and return. Does not wait. */
   void requestStop() {
-    end.complete(ExitCode.OK);
+    exitCode.complete(ExitCode.OK);
   }
 
   /**
@@ -95,7 +95,7 @@ final class DaemonRunner {
         try {
           full = runNodeAndCheckDiskFull(disk, systemd);
         } catch (LogRefusedException e) {
-          full = disk.isFull();
+          full = disk.isBelowMinimum();
           if (!full) {
             throw e;
           }
@@ -104,9 +104,9 @@ final class DaemonRunner {
           break;
         }
         systemd.setStatusSupplier(() -> SystemdNotifier.Report.running(disk.statusMessage()));
-        disk.await(end);
-      } while (!end.isDone());
-      return end.getNow(ExitCode.INTERNAL);
+        disk.awaitFreeSpace(exitCode);
+      } while (!exitCode.isDone());
+      return exitCode.getNow(ExitCode.INTERNAL);
     } finally {
       stopped.complete(null);
     }
@@ -121,10 +121,10 @@ final class DaemonRunner {
     Process markerProcess = null;
     ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
     try (HookRunner hooks = startHooks();
-        OptionalServices parts = new OptionalServices(settings, hooks);
-        SyncNode node = SyncNodeFactory.create(settings, parts.services());
+        OptionalServices optionalServices = new OptionalServices(settings, hooks);
+        SyncNode node = SyncNodeFactory.create(settings, optionalServices.services());
         LegacyCompatibility legacy = new LegacyCompatibility(settings, node);
-        ControlSockets control = openControlSockets(node, legacy, parts, reload)) {
+        ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
       node.onChange(legacy);
       node.show(hooks);
@@ -133,7 +133,7 @@ final class DaemonRunner {
       node.show(files);
       systemd.setStatusSupplier(() -> SystemdNotifier.Report.starting("Replaying the Raft log"));
       node.start();
-      for (OptionalService part : parts.all()) {
+      for (OptionalService part : optionalServices.all()) {
         node.show(part);
         if (part instanceof FileSetServicePart sets) {
           registerFileSetReloads(reload, sets);
@@ -152,13 +152,13 @@ final class DaemonRunner {
           .register(ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
           .register(
               ReloadableKeys.METRICS,
-              (next, changed) -> restartMetricsServer(node, hooks, legacy, parts))
+              (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .register(
               ReloadableKeys.nodeKeyPattern(),
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ChangedFeeds(changed)));
       synchronized (this) {
-        metrics = startMetricsServer(node, hooks, legacy, parts);
+        metrics = startMetricsServer(node, hooks, legacy, optionalServices);
       }
       control.start();
       legacy.start();
@@ -167,18 +167,18 @@ final class DaemonRunner {
           "Member {} has started. Its control socket is {}.", name, settings.control().socket());
       systemd.setStatusSupplier(SystemdStatusSupplier.of(node));
       CompletableFuture<String> halted = node.halted();
-      Object unused = CompletableFuture.anyOf(end, halted).get();
+      Object unused = CompletableFuture.anyOf(exitCode, halted).get();
       // Check the disk before closing resources, because space may have been freed by the time they
       // are closed.
-      boolean low = disk.isLow();
-      if (end.isDone() || !low) {
+      boolean low = disk.isBelowRestartThreshold();
+      if (exitCode.isDone() || !low) {
         systemd.notifyStopping();
       }
       closeMetrics();
-      if (!end.isDone()) {
+      if (!exitCode.isDone()) {
         log.error("Member {} stopped because of an error: {}", name, halted.join());
       }
-      return !end.isDone() && low;
+      return !exitCode.isDone() && low;
     } catch (ExecutionException e) {
       throw new IllegalStateException(e.getCause());
     } finally {
@@ -203,13 +203,13 @@ final class DaemonRunner {
   private void registerFileSetReloads(ReloadHandler reload, FileSetServicePart sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
-      boolean held = set.isHeldBy(log.member(), log.self().witness());
+      boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());
       reload.register(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to apply, and needs no
             // restart.
-            if (held) {
+            if (replicatedHere) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }
           });
@@ -217,19 +217,25 @@ final class DaemonRunner {
   }
 
   private ControlSockets openControlSockets(
-      SyncNode node, LegacyCompatibility legacy, OptionalServices parts, ReloadHandler reload)
+      SyncNode node,
+      LegacyCompatibility legacy,
+      OptionalServices optionalServices,
+      ReloadHandler reload)
       throws IOException {
     boolean pair = settings.node().log().pairing().isPresent();
-    ControlDispatcher verbs =
+    ControlDispatcher dispatcher =
         pair
             ? ControlDispatcher.forPairMode(node, this::requestStop)
             : new ControlDispatcher(
-                node, this::requestStop, parts.overviews(), parts.extraHandoverTime());
-    verbs.register(legacy.handlersByName());
-    verbs.register(parts.controlHandlers());
-    verbs.register(Map.of("reload", reload));
-    legacy.setRequestHandler(verbs);
-    return new ControlSockets(settings.control(), verbs);
+                node,
+                this::requestStop,
+                optionalServices.statusSections(),
+                optionalServices.extraHandoverTime());
+    dispatcher.register(legacy.handlersByName());
+    dispatcher.register(optionalServices.controlHandlers());
+    dispatcher.register(Map.of("reload", reload));
+    legacy.setRequestHandler(dispatcher);
+    return new ControlSockets(settings.control(), dispatcher);
   }
 
   private HookRunner startHooks() {
@@ -239,10 +245,13 @@ final class DaemonRunner {
 
   /** Restarts the metrics server on the currently configured address. */
   private synchronized void restartMetricsServer(
-      SyncNode node, HookRunner hooks, LegacyCompatibility legacy, OptionalServices parts)
+      SyncNode node,
+      HookRunner hooks,
+      LegacyCompatibility legacy,
+      OptionalServices optionalServices)
       throws IOException {
     closeMetrics();
-    metrics = startMetricsServer(node, hooks, legacy, parts);
+    metrics = startMetricsServer(node, hooks, legacy, optionalServices);
     if (metrics == null && settings.metrics().isPresent()) {
       throw new IOException(
           "the metrics server cannot listen on the address in metrics.listen; see the daemon's"
@@ -258,18 +267,21 @@ final class DaemonRunner {
   }
 
   private @Nullable MetricsServer startMetricsServer(
-      SyncNode node, HookRunner hooks, LegacyCompatibility legacy, OptionalServices parts) {
+      SyncNode node,
+      HookRunner hooks,
+      LegacyCompatibility legacy,
+      OptionalServices optionalServices) {
     if (settings.metrics().isEmpty()) {
       return null;
     }
     try {
       InetSocketAddress listen = settings.metrics().get();
-      StatusPageData overview = new StatusPageData(node, parts.overviews());
+      StatusPageData overview = new StatusPageData(node, optionalServices.statusSections());
       List<MultiCollector> collectors = new ArrayList<>();
       collectors.add(new HooksCollector(hooks::counts));
       collectors.add(new StandbySyncCollector(node::followed));
       collectors.add(legacy.collector());
-      parts.all().forEach(part -> collectors.add(part.metricsCollector()));
+      optionalServices.all().forEach(part -> collectors.add(part.metricsCollector()));
       MetricsServer server =
           new MetricsServer(
               listen,
@@ -286,7 +298,7 @@ final class DaemonRunner {
           "Metrics and the status page are unavailable, because the daemon cannot listen on {}"
               + " (metrics.listen): {}",
           settings.metrics().get(),
-          ErrorText.of(e));
+          ErrorText.describe(e));
       return null;
     }
   }

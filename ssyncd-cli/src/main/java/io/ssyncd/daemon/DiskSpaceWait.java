@@ -40,7 +40,7 @@ final class DiskSpaceWait {
   }
 
   /** Returns whether the free space is below the minimum that the member needs to start. */
-  boolean isFull() {
+  boolean isBelowMinimum() {
     return freeBytes() < space.minFreeBytes();
   }
 
@@ -48,7 +48,7 @@ final class DiskSpaceWait {
    * Returns whether low disk space probably caused the member to stop. Uses the higher restart
    * threshold, because some space may have been freed since.
    */
-  boolean isLow() {
+  boolean isBelowRestartThreshold() {
     return freeBytes() < restartThresholdBytes;
   }
 
@@ -89,7 +89,8 @@ final class DiskSpaceWait {
    * @param stopRequest ends the wait when completed; a quit request completes this future
    * @throws IOException if the control socket cannot be created
    */
-  void await(CompletableFuture<Integer> stopRequest) throws IOException, InterruptedException {
+  void awaitFreeSpace(CompletableFuture<Integer> stopRequest)
+      throws IOException, InterruptedException {
     NotInClusterHandler waiting =
         new NotInClusterHandler(
             settings.node().name(),
@@ -98,11 +99,11 @@ final class DiskSpaceWait {
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
-      boolean due = mustKeepWaiting();
+      boolean keepWaiting = mustKeepWaiting();
       log.error("{}", statusMessage);
       socket.start();
-      while (due && !awaitStopBriefly(stopRequest)) {
-        due = mustKeepWaiting();
+      while (keepWaiting && !awaitStopBriefly(stopRequest)) {
+        keepWaiting = mustKeepWaiting();
       }
     }
   }

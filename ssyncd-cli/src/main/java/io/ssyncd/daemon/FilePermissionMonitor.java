@@ -105,20 +105,22 @@ final class FilePermissionMonitor implements StatusPart {
 
   /** Returns one warning for each file or directory that other users can modify. */
   private List<Warning> scan(Path... owned) {
-    Map<String, List<String>> ways = new TreeMap<>();
+    Map<String, List<String>> settingsByProblem = new TreeMap<>();
     filesToCheck()
         .forEach(
             (name, file) -> {
               try {
-                for (Strangers.Way way : new Strangers(owned).ways(Path.of(file.toString()))) {
-                  ways.computeIfAbsent(way.text(), text -> new ArrayList<>()).add(name);
+                for (Strangers.Way problem : new Strangers(owned).ways(Path.of(file.toString()))) {
+                  settingsByProblem
+                      .computeIfAbsent(problem.text(), text -> new ArrayList<>())
+                      .add(name);
                 }
               } catch (IOException | InvalidPathException e) {
                 log.debug("Cannot check which users can modify {}.", file, e);
               }
             });
     List<Warning> warnings = new ArrayList<>();
-    ways.forEach(
+    settingsByProblem.forEach(
         (text, names) ->
             warnings.add(
                 WarningCatalogue.OTHERS_CAN_CHANGE.with(String.join(", ", names) + ": " + text)));

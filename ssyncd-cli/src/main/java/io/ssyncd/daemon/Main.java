@@ -176,8 +176,8 @@ public final class Main implements Callable<Integer> {
 
   @Override
   public Integer call() throws InterruptedException {
-    boolean wanted = pair.isPairModeRequested();
-    if (wanted && (config != null || check)) {
+    boolean pairMode = pair.isPairModeRequested();
+    if (pairMode && (config != null || check)) {
       throw pair.usageError(
           "-M and -B select pair mode, which has no configuration file, so they cannot be combined"
               + " with --config or --check");
@@ -185,7 +185,7 @@ public final class Main implements Callable<Integer> {
     if (background && check) {
       throw pair.usageError("-d cannot be combined with --check");
     }
-    return wanted
+    return pairMode
         ? runInPairMode()
         : runWithConfigFile(config == null ? Path.of(DEFAULT_CONFIG) : config);
   }
@@ -209,15 +209,15 @@ public final class Main implements Callable<Integer> {
       settings = SettingsFile.read(file);
     } catch (SettingsException e) {
       e.problems().forEach(Main::printError);
-      return DiskErrors.isCauseOf(e) ? ExitCode.TRY_AGAIN : ExitCode.CONFIGURATION;
+      return DiskErrors.isCausedByDiskError(e) ? ExitCode.TRY_AGAIN : ExitCode.CONFIGURATION;
     }
     if (check) {
-      List<String> unfit =
+      List<String> hostProblems =
           settings.data().isPresent()
               ? DatasetServiceFactory.findHostProblems(settings)
               : List.of();
-      if (!unfit.isEmpty()) {
-        unfit.forEach(why -> printError(file + ": " + why));
+      if (!hostProblems.isEmpty()) {
+        hostProblems.forEach(reason -> printError(file + ": " + reason));
         return ExitCode.CONFIGURATION;
       }
       printCheckResult(settings, file);
@@ -273,19 +273,21 @@ public final class Main implements Callable<Integer> {
       return DaemonRunner.create(settings, files).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
       return reportStartFailure(
-          isTransientFailure(e) || isTransientFailure(e.getCause()) || DiskErrors.isCauseOf(e)
+          isTransientFailure(e)
+                  || isTransientFailure(e.getCause())
+                  || DiskErrors.isCausedByDiskError(e)
               ? ExitCode.TRY_AGAIN
               : ExitCode.CONFIGURATION,
-          "Member " + settings.node().name() + " cannot start: " + ErrorText.of(e));
+          "Member " + settings.node().name() + " cannot start: " + ErrorText.describe(e));
     }
   }
 
-  private static int reportStartFailure(int exit, String why) {
-    log().error("{}", why);
+  private static int reportStartFailure(int exit, String reason) {
+    log().error("{}", reason);
     if (BackgroundLauncher.isDaemon()) {
       printError(
           "ssyncd: "
-              + why); // The parent process of "ssyncd -d" shows this message to the operator.
+              + reason); // The parent process of "ssyncd -d" shows this message to the operator.
     }
     return exit;
   }

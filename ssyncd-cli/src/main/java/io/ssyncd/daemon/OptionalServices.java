@@ -26,9 +26,9 @@ final class OptionalServices implements AutoCloseable {
   private final List<OptionalService> parts = new ArrayList<>();
 
   OptionalServices(Settings settings, HookRunner hooks) {
-    services = new ArrayList<>(Services.of(settings));
+    services = new ArrayList<>(Services.createAll(settings));
     if (settings.files().isPresent()) {
-      parts.add(FileSetServicePart.of(services));
+      parts.add(FileSetServicePart.fromServices(services));
     }
     if (settings.data().isPresent()) {
       parts.add(DatasetServiceFactory.create(settings, hooks, services::add));
@@ -49,14 +49,14 @@ final class OptionalServices implements AutoCloseable {
    * that the service is not configured.
    */
   Map<String, ControlHandler> controlHandlers() {
-    Map<String, ControlHandler> verbs = new TreeMap<>(NoFileSetsHandler.handlersByName());
-    verbs.putAll(NoDatasetsHandler.handlersByName());
-    parts.forEach(part -> verbs.putAll(part.controlHandlers()));
-    return verbs;
+    Map<String, ControlHandler> handlers = new TreeMap<>(NoFileSetsHandler.handlersByName());
+    handlers.putAll(NoDatasetsHandler.handlersByName());
+    parts.forEach(part -> handlers.putAll(part.controlHandlers()));
+    return handlers;
   }
 
   /** Returns the extra sections that the services add to the status, keyed by JSON field name. */
-  Map<String, Supplier<JsonNode>> overviews() {
+  Map<String, Supplier<JsonNode>> statusSections() {
     Map<String, Supplier<JsonNode>> overviews = new TreeMap<>();
     parts.forEach(part -> overviews.put(part.statusFieldName(), part::statusJson));
     return overviews;

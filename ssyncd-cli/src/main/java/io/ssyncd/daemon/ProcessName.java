@@ -45,7 +45,7 @@ public final class ProcessName {
     try {
       Files.write(COMM, bytes);
     } catch (IOException e) {
-      log.debug("Cannot set the process name to {}: {}", name, ErrorText.of(e));
+      log.debug("Cannot set the process name to {}: {}", name, ErrorText.describe(e));
     }
   }
 

@@ -35,7 +35,7 @@ public final class ReloadHandler implements ControlHandler {
   private static final Logger log = LoggerFactory.getLogger(ReloadHandler.class);
 
   private final @Nullable Path file;
-  private final Map<Pattern, Reloadable> parts = new LinkedHashMap<>();
+  private final Map<Pattern, Reloadable> components = new LinkedHashMap<>();
 
   /** The value of each configuration key that is currently in effect. */
   private final SortedMap<String, String> appliedValues;
@@ -78,8 +78,8 @@ public final class ReloadHandler implements ControlHandler {
    *
    * @param keys a regular expression that matches the component's keys
    */
-  ReloadHandler register(String keys, Reloadable part) {
-    parts.put(Pattern.compile(keys), part);
+  ReloadHandler register(String keys, Reloadable component) {
+    components.put(Pattern.compile(keys), component);
     return this;
   }
 
@@ -111,16 +111,16 @@ public final class ReloadHandler implements ControlHandler {
   private ObjectNode applySettings(Settings next) {
     settingsListener.accept(next);
     SortedSet<String> restart = findChangedKeys(next.values());
-    SortedSet<String> taken = new TreeSet<>();
+    SortedSet<String> appliedKeys = new TreeSet<>();
     List<String> failures = new ArrayList<>();
-    parts.forEach(
-        (keys, part) -> {
+    components.forEach(
+        (keys, component) -> {
           SortedSet<String> matchingKeys = new TreeSet<>(restart);
           matchingKeys.removeIf(key -> !keys.matcher(key).matches());
           if (!matchingKeys.isEmpty()) {
             try {
-              part.applyChanges(next, matchingKeys);
-              taken.addAll(matchingKeys);
+              component.applyChanges(next, matchingKeys);
+              appliedKeys.addAll(matchingKeys);
             } catch (IOException e) {
               failedKeys.addAll(matchingKeys);
               failures.add(String.join(", ", matchingKeys) + ": " + e.getMessage());
@@ -128,18 +128,18 @@ public final class ReloadHandler implements ControlHandler {
             restart.removeAll(matchingKeys);
           }
         });
-    taken.forEach(key -> recordAppliedValue(key, next.values().get(key)));
-    failedKeys.removeAll(taken);
+    appliedKeys.forEach(key -> recordAppliedValue(key, next.values().get(key)));
+    failedKeys.removeAll(appliedKeys);
     log.info(
         "Reloaded {}. Settings applied: {}. Settings that need a restart: {}.",
         file,
-        taken,
+        appliedKeys,
         restart);
     failures.forEach(
         failure -> log.warn("The reload could not apply the changed setting {}", failure));
     next.warnings().forEach(warning -> log.warn("{}: {}", warning.code(), warning.text()));
     ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
-    putStringArray(result, "taken", taken);
+    putStringArray(result, "taken", appliedKeys);
     putStringArray(result, "restart", restart);
     putStringArray(result, "failed", failures);
     putStringArray(

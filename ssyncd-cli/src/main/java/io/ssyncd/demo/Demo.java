@@ -83,7 +83,7 @@ public final class Demo {
     for (String name : members.keySet()) {
       nodes.add(DemoNode.start(name, members, farm, poundCfg, directory.resolve(name)));
     }
-    Optional<DemoNode> first = await(() -> findIngestingLeader(nodes));
+    Optional<DemoNode> first = await(() -> findActiveLeader(nodes));
     if (first.isEmpty()) {
       out.println(
           "No leader was elected within "
@@ -122,13 +122,13 @@ public final class Demo {
     List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
     // Exclude the probe session that ssyncd writes to check that Pound sends session events. Its
     // last access time is 1.
-    List<Session> atDeath =
+    List<Session> sessionsAtCrash =
         leader.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();
     leader.crash();
     out.printf("%nKilled the leader %s and its Pound.%n", leader.name());
 
-    Optional<DemoNode> next = await(() -> findIngestingLeader(others));
+    Optional<DemoNode> next = await(() -> findActiveLeader(others));
     if (next.isEmpty()) {
       out.println("No new leader was elected within " + ELECTION_WAIT.toSeconds() + " s.");
       return 1;
@@ -142,21 +142,24 @@ public final class Demo {
       var inPound = newLeader.node().known().here(acknowledged);
       lost +=
           inPound
-                  .map(its -> toDumpLine((HttpSession) its))
+                  .map(localRecord -> toDumpLine((HttpSession) localRecord))
                   .filter(newLeaderSessions::contains)
                   .isPresent()
               ? 0
               : 1;
     }
     long kept =
-        atDeath.stream().map(Session::toDumpLine).filter(newLeaderSessions::contains).count();
+        sessionsAtCrash.stream()
+            .map(Session::toDumpLine)
+            .filter(newLeaderSessions::contains)
+            .count();
     out.printf(
         "%s is the new leader. Its Pound has %,d of %,d sessions, %,d ms after the kill.%n",
-        newLeader.name(), kept, atDeath.size(), tookMs);
-    if (kept < atDeath.size()) {
+        newLeader.name(), kept, sessionsAtCrash.size(), tookMs);
+    if (kept < sessionsAtCrash.size()) {
       out.printf(
           "The other %,d sessions were created just before the kill and were not yet committed.%n",
-          atDeath.size() - kept);
+          sessionsAtCrash.size() - kept);
     }
     out.printf("Committed sessions lost: %,d%n", lost);
     if (lost > 0) {
@@ -180,7 +183,7 @@ public final class Demo {
         + session.lastAccessMs() / 1000;
   }
 
-  private static Optional<DemoNode> findIngestingLeader(List<DemoNode> nodes) {
+  private static Optional<DemoNode> findActiveLeader(List<DemoNode> nodes) {
     return nodes.stream().filter(DemoNode::isIngesting).findFirst();
   }
 

@@ -105,11 +105,12 @@ final class CommandPage {
   }
 
   private void appendOption(OptionSpec option) {
-    page.term(names(option)).text(description(option));
+    page.term(formatOptionNames(option)).text(description(option));
   }
 
   private void appendArgument(ArgSpec argument) {
-    String name = argument instanceof OptionSpec option ? names(option) : argument.paramLabel();
+    String name =
+        argument instanceof OptionSpec option ? formatOptionNames(option) : argument.paramLabel();
     page.indentedParagraph(name + ": " + description(argument));
   }
 
@@ -143,7 +144,7 @@ final class CommandPage {
     return option.longestName();
   }
 
-  private static String names(OptionSpec option) {
+  private static String formatOptionNames(OptionSpec option) {
     String names = String.join(", ", option.names());
     return option.arity().max() > 0 ? names + " " + option.paramLabel() : names;
   }

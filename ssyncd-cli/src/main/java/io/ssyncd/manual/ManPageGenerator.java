@@ -63,7 +63,7 @@ public final class ManPageGenerator {
       // Remove the shebang line, because the completion script is sourced and never executed.
       String bash = AutoComplete.bash(name, each).replaceFirst("^#!.*\n", "");
       files.put("bash-completion/completions/" + name, bash);
-      files.put("zsh/site-functions/_" + name, ZshCompletion.of(each));
+      files.put("zsh/site-functions/_" + name, ZshCompletion.generate(each));
     }
     return files;
   }
@@ -83,14 +83,14 @@ public final class ManPageGenerator {
     commands.globalOptions(line.getCommandSpec());
     page.section("COMMANDS");
     Map<String, CommandLine> subcommands = CommandPage.subcommandsByName(line);
-    io.ssyncd.ctl.Main.topics()
+    io.ssyncd.ctl.Main.commandNamesByHeading()
         .forEach(
             (words, names) -> {
               page.subsection(words);
               for (String name : names) {
-                CommandLine verb = subcommands.get(name);
-                if (verb != null) {
-                  commands.appendCommand(verb);
+                CommandLine subcommand = subcommands.get(name);
+                if (subcommand != null) {
+                  commands.appendCommand(subcommand);
                 }
               }
             });

@@ -18,12 +18,12 @@ final class ZshCompletion {
 
   private ZshCompletion() {}
 
-  static String of(CommandLine line) {
-    ZshCompletion made = new ZshCompletion();
+  static String generate(CommandLine line) {
+    ZshCompletion generator = new ZshCompletion();
     String name = line.getCommandName();
-    made.out.append("#compdef ").append(name).append("\n# Made by the build of ssyncd.\n\n");
-    made.appendFunction(line, "_" + name);
-    return made.out.append("_").append(name).append(" \"$@\"\n").toString();
+    generator.out.append("#compdef ").append(name).append("\n# Made by the build of ssyncd.\n\n");
+    generator.appendFunction(line, "_" + name);
+    return generator.out.append("_").append(name).append(" \"$@\"\n").toString();
   }
 
   private void appendFunction(CommandLine line, String function) {

@@ -19,12 +19,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the shipped logback configurations escape untrusted text in log messages. */
 class LogTextTest {
-  private static final String EVIL =
+  private static final String LOG_INJECTION =
       "f1\n2026-01-01T00:00:00.000Z ERROR Daemon: forged\r<0>\u001b[2J\u0085\u009b\u2028\u202e";
 
   @TempDir Path dir;
 
-  private List<String> lines(String configuration, String message, Exception cause)
+  private List<String> logAndCaptureLines(String configuration, String message, Exception cause)
       throws Exception {
     LoggerContext context = new LoggerContext();
     context.setMDCAdapter(new LogbackMDCAdapter());
@@ -47,7 +47,10 @@ class LogTextTest {
   @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
   void escapesNewlinesAndTerminalControlsInLogMessages(String configuration) throws Exception {
     List<String> lines =
-        lines(configuration, EVIL, new IOException(EVIL, new IllegalStateException(EVIL)));
+        logAndCaptureLines(
+            configuration,
+            LOG_INJECTION,
+            new IOException(LOG_INJECTION, new IllegalStateException(LOG_INJECTION)));
 
     assertThat(lines.get(0))
         .matches("[-0-9]+T[0-9:.]+\\S+ WARN  Some: farm f1\\\\x0a2026.*")
@@ -63,7 +66,7 @@ class LogTextTest {
   @ParameterizedTest
   @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
   void leavesPlainMessageUnchanged(String configuration) throws Exception {
-    assertThat(lines(configuration, "Müller", null))
+    assertThat(logAndCaptureLines(configuration, "Müller", null))
         .singleElement()
         .asString()
         .endsWith(" WARN  Some: farm Müller, it\tsays");

@@ -6,17 +6,17 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class SpellingSuggesterTest {
-  private static final List<String> VERBS = List.of("status", "start", "show", "snapshot");
+  private static final List<String> COMMANDS = List.of("status", "start", "show", "snapshot");
 
   @Test
   void suggestsCommandForTypo() {
-    assertThat(SpellingSuggester.closestMatch("statsu", VERBS)).contains("status");
-    assertThat(SpellingSuggester.closestMatch("shwo", VERBS)).contains("show");
+    assertThat(SpellingSuggester.closestMatch("statsu", COMMANDS)).contains("status");
+    assertThat(SpellingSuggester.closestMatch("shwo", COMMANDS)).contains("show");
   }
 
   @Test
   void suggestsNothingForUnrelatedWord() {
-    assertThat(SpellingSuggester.closestMatch("failover", VERBS)).isEmpty();
-    assertThat(SpellingSuggester.closestMatch("x", VERBS)).isEmpty();
+    assertThat(SpellingSuggester.closestMatch("failover", COMMANDS)).isEmpty();
+    assertThat(SpellingSuggester.closestMatch("x", COMMANDS)).isEmpty();
   }
 }

@@ -31,8 +31,8 @@ class HelpTest {
       assertThat(heading).as(topic.heading()).isPositive();
       assertThat(lines.get(heading + 1)).startsWith("  " + topic.commandNames().get(0) + " ");
     }
-    for (String verb : CommandGroup.allCommandsByName().keySet()) {
-      assertThat(lines).anySatisfy(line -> assertThat(line).startsWith("  " + verb + " "));
+    for (String subcommand : CommandGroup.allCommandsByName().keySet()) {
+      assertThat(lines).anySatisfy(line -> assertThat(line).startsWith("  " + subcommand + " "));
     }
   }
 
@@ -48,29 +48,31 @@ class HelpTest {
 
   @Test
   void helpOfEveryCommandHasAnExample() {
-    for (CommandSpec verb : leaves(Main.commandLine())) {
-      assertThat(verb.usageMessage().footer())
-          .as("the footer of " + verb.qualifiedName())
-          .anySatisfy(line -> assertThat(line).startsWith("  " + verb.qualifiedName()));
+    for (CommandSpec subcommand : leafCommands(Main.commandLine())) {
+      assertThat(subcommand.usageMessage().footer())
+          .as("the footer of " + subcommand.qualifiedName())
+          .anySatisfy(line -> assertThat(line).startsWith("  " + subcommand.qualifiedName()));
     }
   }
 
   @Test
   void helpOfEveryCommandFitsIn80Columns() {
-    for (CommandSpec verb : leaves(Main.commandLine())) {
+    for (CommandSpec subcommand : leafCommands(Main.commandLine())) {
       List<String> args =
           new ArrayList<>(
-              List.of(verb.qualifiedName().split(" "))
-                  .subList(1, verb.qualifiedName().split(" ").length));
+              List.of(subcommand.qualifiedName().split(" "))
+                  .subList(1, subcommand.qualifiedName().split(" ").length));
       args.add("--help");
       out.reset();
-      assertThat(run(args.toArray(String[]::new))).as(verb.qualifiedName()).isEqualTo(ExitCode.OK);
-      for (String line : verb.usageMessage().footer()) {
+      assertThat(run(args.toArray(String[]::new)))
+          .as(subcommand.qualifiedName())
+          .isEqualTo(ExitCode.OK);
+      for (String line : subcommand.usageMessage().footer()) {
         assertThat(line.length()).as(line).isLessThan(COLUMNS);
       }
       assertThat(out().lines())
           .allSatisfy(line -> assertThat(line.length()).isLessThanOrEqualTo(COLUMNS));
-      assertThat(out()).startsWith("Usage: " + verb.qualifiedName());
+      assertThat(out()).startsWith("Usage: " + subcommand.qualifiedName());
     }
   }
 
@@ -114,9 +116,9 @@ class HelpTest {
     assertThat(out()).doesNotContain("\u001b");
   }
 
-  private static List<CommandSpec> leaves(CommandLine line) {
+  private static List<CommandSpec> leafCommands(CommandLine line) {
     List<CommandSpec> leaves = new ArrayList<>();
-    line.getSubcommands().values().forEach(sub -> leaves.addAll(leaves(sub)));
+    line.getSubcommands().values().forEach(sub -> leaves.addAll(leafCommands(sub)));
     return line.getSubcommands().isEmpty() ? List.of(line.getCommandSpec()) : leaves;
   }
 
@@ -155,7 +157,7 @@ class HelpTest {
 
   @Test
   void everySummaryIsACompleteSentence() {
-    List<CommandSpec> commands = new ArrayList<>(leaves(Main.commandLine()));
+    List<CommandSpec> commands = new ArrayList<>(leafCommands(Main.commandLine()));
     Main.commandLine().getSubcommands().values().forEach(c -> commands.add(c.getCommandSpec()));
     assertThat(commands)
         .allSatisfy(c -> assertThat(c.usageMessage().description()[0]).matches("[A-Z].*\\."));

@@ -21,7 +21,7 @@ import picocli.CommandLine;
 
 /** Tests that the commands shown in the documentation parse and that its links resolve. */
 class ManualTest {
-  private static final Path TOP = Path.of("..");
+  private static final Path REPOSITORY_ROOT = Path.of("..");
 
   /**
    * Matches a command between backticks or in an indented code block, where a host prompt may
@@ -33,7 +33,7 @@ class ManualTest {
   /**
    * Matches a command in the command reference table, where the "ssyncdctl" prefix may be omitted.
    */
-  private static final Pattern SHORT = Pattern.compile("`(?:ssyncdctl )?([a-z][^`]*)`");
+  private static final Pattern TABLE_COMMAND = Pattern.compile("`(?:ssyncdctl )?([a-z][^`]*)`");
 
   private static final Pattern WARNING =
       Pattern.compile(
@@ -43,7 +43,7 @@ class ManualTest {
   private static final Pattern LINK = Pattern.compile("\\]\\(([^)\\s]+)\\)");
 
   /** Maps placeholders in the documentation to example values that parse. */
-  private static final Map<String, String> STANDS_FOR =
+  private static final Map<String, String> PLACEHOLDER_VALUES =
       Map.of("HOST:PORT", "10.0.0.4:7777", "ADDRESS:PORT", "10.0.0.1:7777", "VERB", "status");
 
   @Test
@@ -55,9 +55,9 @@ class ManualTest {
         commands.add(found.group(1));
       }
     }
-    Files.readAllLines(TOP.resolve("docs/reference/commands.md")).stream()
+    Files.readAllLines(REPOSITORY_ROOT.resolve("docs/reference/commands.md")).stream()
         .filter(line -> line.startsWith("| `ssyncdctl "))
-        .flatMap(line -> SHORT.matcher(line.split(" \\| ", 2)[0]).results())
+        .flatMap(line -> TABLE_COMMAND.matcher(line.split(" \\| ", 2)[0]).results())
         .forEach(found -> commands.add("ssyncdctl " + found.group(1)));
     assertThat(commands).hasSizeGreaterThan(60);
     assertThat(commands)
@@ -69,7 +69,7 @@ class ManualTest {
     List<String> words = new ArrayList<>();
     for (String word : command.replaceFirst(" +(#|&&|\\|).*", "").split(" ")) {
       if (!word.equals("...")) {
-        words.add(STANDS_FOR.getOrDefault(word, word));
+        words.add(PLACEHOLDER_VALUES.getOrDefault(word, word));
       }
     }
     CommandLine line =
@@ -90,7 +90,7 @@ class ManualTest {
   @Test
   void everyLiteralWarningCodeIsInTheCatalogue() throws IOException {
     Set<String> codes = new TreeSet<>();
-    try (Stream<Path> files = Files.walk(TOP)) {
+    try (Stream<Path> files = Files.walk(REPOSITORY_ROOT)) {
       for (Path file :
           files
               .filter(
@@ -116,7 +116,7 @@ class ManualTest {
         }
         Path target = parts[0].isEmpty() ? page : page.resolveSibling(parts[0]);
         if (!Files.exists(target) || parts.length == 2 && !anchors(target).contains(parts[1])) {
-          dead.add(TOP.relativize(page) + ": " + link.group(1));
+          dead.add(REPOSITORY_ROOT.relativize(page) + ": " + link.group(1));
         }
       }
     }
@@ -133,13 +133,13 @@ class ManualTest {
   }
 
   private static List<Path> pages() throws IOException {
-    try (Stream<Path> docs = Files.walk(TOP.resolve("docs"))) {
+    try (Stream<Path> docs = Files.walk(REPOSITORY_ROOT.resolve("docs"))) {
       List<Path> pages =
           new ArrayList<>(docs.filter(page -> page.toString().endsWith(".md")).toList());
       for (String other :
           List.of(
               "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "kmodule/README.md")) {
-        pages.add(TOP.resolve(other));
+        pages.add(REPOSITORY_ROOT.resolve(other));
       }
       return pages;
     }

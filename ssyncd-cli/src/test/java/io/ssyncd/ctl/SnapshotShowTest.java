@@ -39,7 +39,7 @@ class SnapshotShowTest {
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
   private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
-  private Path saved() throws IOException {
+  private Path writeSnapshotFile() throws IOException {
     List<Mutation> puts = new ArrayList<>();
     for (int i = 0; i < 5; i++) {
       String farm = i < 3 ? "shop" : "blog";
@@ -79,7 +79,7 @@ class SnapshotShowTest {
 
   @Test
   void countsRecordsPerFarmAndTableWithoutShowingKeys() throws Exception {
-    String file = saved().toString();
+    String file = writeSnapshotFile().toString();
     assertThat(run("snapshot", "show", file)).isEqualTo(ExitCode.OK);
     assertThat(out.toString(StandardCharsets.UTF_8))
         .startsWith(
@@ -99,7 +99,7 @@ class SnapshotShowTest {
 
   @Test
   void rejectsCorruptFileAndReportsByteOffset() throws Exception {
-    Path file = saved();
+    Path file = writeSnapshotFile();
     byte[] bytes = Files.readAllBytes(file);
     bytes[bytes.length - 10]++;
     Files.write(file, bytes);

@@ -38,7 +38,7 @@ class SupportTest {
         Files.writeString(
             dir.resolve("ssyncd.log"),
             "WARN Any: any wording "
-                + Redaction.quote("a\n" + CLIENT)
+                + Redaction.markPrivate("a\n" + CLIENT)
                 + "\nWARN RecentSink: recent T1 is not complete, for example: "
                 + CLIENT
                 + "\nINFO Hooks: hook changed: token="
@@ -75,7 +75,10 @@ class SupportTest {
         .putArray("warnings")
         .addObject()
         .put("text", "map m cannot have 2 elements: \"a\" " + CLIENT + " is of another type");
-    status.withArray("warnings").addObject().put("text", "any wording " + Redaction.quote(CLIENT));
+    status
+        .withArray("warnings")
+        .addObject()
+        .put("text", "any wording " + Redaction.markPrivate(CLIENT));
     return status;
   }
 

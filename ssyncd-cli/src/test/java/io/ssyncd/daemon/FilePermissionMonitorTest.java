@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FilePermissionMonitorTest {
   @TempDir Path dir;
 
-  private static Path mode(int mode, Path file) throws IOException {
+  private static Path setMode(int mode, Path file) throws IOException {
     return Files.setAttribute(file, "unix:mode", mode);
   }
 
@@ -42,14 +42,14 @@ class FilePermissionMonitorTest {
 
   @Test
   void warnsOncePerWorldWritableDirectoryAndSuggestsFix() throws Exception {
-    mode(0755, Files.createFile(dir.resolve("hook")));
+    setMode(0755, Files.createFile(dir.resolve("hook")));
     Path run = Files.createDirectory(dir.resolve("run"));
     Files.createFile(run.resolve("ready"));
     Path pound = Files.createDirectory(dir.resolve("pound"));
     assertThat(warnings()).isEmpty();
 
-    mode(01777, run);
-    mode(0777, pound);
+    setMode(01777, run);
+    setMode(0777, pound);
     assertThat(warnings())
         .containsExactly(
             "others-can-change http.farms.f1.config: every user can write to "

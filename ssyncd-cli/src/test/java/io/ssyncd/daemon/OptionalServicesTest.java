@@ -31,7 +31,7 @@ class OptionalServicesTest {
             return super.findClass(name);
           }
         }) {
-      fresh.loadClass(Plain.class.getName()).getMethod("begin").invoke(null);
+      fresh.loadClass(MinimalDaemonStartup.class.getName()).getMethod("begin").invoke(null);
     }
     assertThat(loaded)
         .contains(OptionalServices.class.getName())
@@ -39,8 +39,8 @@ class OptionalServicesTest {
   }
 
   /** Runs the startup code of a daemon that has neither file sets nor datasets configured. */
-  public static final class Plain {
-    private Plain() {}
+  public static final class MinimalDaemonStartup {
+    private MinimalDaemonStartup() {}
 
     public static void begin() throws SettingsException {
       Settings settings =
@@ -51,7 +51,7 @@ class OptionalServicesTest {
       try (HookRunner hooks = new HookRunner(settings.hooks(), "a", "prod");
           OptionalServices parts = new OptionalServices(settings, hooks)) {
         assertThat(parts.services()).isEmpty();
-        assertThat(parts.overviews()).isEmpty();
+        assertThat(parts.statusSections()).isEmpty();
         assertThat(parts.extraHandoverTime()).isZero();
         assertThat(parts.controlHandlers()).containsKeys("data-status", "files-status");
       }

@@ -42,12 +42,12 @@ class ProcessNameTest {
           .isNull();
     }
     for (String old : List.of("5.10.0-28-amd64", "4.18.0-553.el8_10.x86_64")) {
-      Process beside = ProcessName.startMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
-      Path comm = Path.of("/proc", Long.toString(beside.pid()), "comm");
+      Process companion = ProcessName.startMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
+      Path comm = Path.of("/proc", Long.toString(companion.pid()), "comm");
       await().atMost(30, TimeUnit.SECONDS).until(() -> Files.readString(comm).equals("ssyncd\n"));
       // Closing the companion's standard input simulates the daemon's exit, including by kill -9.
-      beside.getOutputStream().close();
-      assertThat(beside.waitFor(30, TimeUnit.SECONDS)).isTrue();
+      companion.getOutputStream().close();
+      assertThat(companion.waitFor(30, TimeUnit.SECONDS)).isTrue();
     }
   }
 

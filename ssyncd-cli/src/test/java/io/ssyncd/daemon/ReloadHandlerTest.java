@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 public class ReloadHandlerTest {
-  private static final String BEGIN =
+  private static final String CONFIG_TEMPLATE =
       """
       ssyncd {
         node = lb1
@@ -35,13 +35,13 @@ public class ReloadHandlerTest {
   private Path file;
   private final List<Settings> read = new ArrayList<>();
   private final List<String> hooks = new ArrayList<>();
-  private ReloadHandler verb;
+  private ReloadHandler handler;
 
   @BeforeEach
   void start() throws Exception {
     file = dir.resolve("ssyncd.conf");
     write("hooks.timeout = 5 s");
-    verb =
+    handler =
         new ReloadHandler(file, SettingsFile.read(file), read::add)
             .register("hooks\\..*", (next, changed) -> hooks.addAll(changed))
             .register(
@@ -52,22 +52,22 @@ public class ReloadHandlerTest {
   }
 
   private void write(String line) throws IOException {
-    Files.writeString(file, BEGIN.formatted(line));
+    Files.writeString(file, CONFIG_TEMPLATE.formatted(line));
   }
 
   private RecordedReloadReply reload() throws IOException {
-    RecordedReloadReply answer = new RecordedReloadReply();
-    verb.handle(JsonNodeFactory.instance.objectNode(), answer);
-    return answer;
+    RecordedReloadReply response = new RecordedReloadReply();
+    handler.handle(JsonNodeFactory.instance.objectNode(), response);
+    return response;
   }
 
   @Test
   void appliesReloadableKeysAndListsKeysThatNeedRestart() throws Exception {
     write("hooks.timeout = 7 s, promotion.deadline = 3 s, cluster.durability = fsync");
-    RecordedReloadReply answer = reload();
-    assertThat(answer.exit).isEqualTo(ExitCode.OK);
-    assertThat(answer.list("taken")).containsExactly("hooks.timeout");
-    assertThat(answer.list("restart"))
+    RecordedReloadReply response = reload();
+    assertThat(response.exit).isEqualTo(ExitCode.OK);
+    assertThat(response.list("taken")).containsExactly("hooks.timeout");
+    assertThat(response.list("restart"))
         .as("not a default that is said")
         .containsExactly("promotion.deadline");
     assertThat(hooks).containsExactly("hooks.timeout");
@@ -81,17 +81,17 @@ public class ReloadHandlerTest {
   @Test
   void datasetSettingsRequireRestart() throws Exception {
     write("hooks.timeout = 5 s, data.limit = off");
-    RecordedReloadReply answer = reload();
-    assertThat(answer.list("taken")).isEmpty();
-    assertThat(answer.list("restart")).contains("data.limit");
+    RecordedReloadReply response = reload();
+    assertThat(response.list("taken")).isEmpty();
+    assertThat(response.list("restart")).contains("data.limit");
   }
 
   @Test
   void invalidFileChangesNothingAndReportsLineNumber() throws Exception {
     write("hooks.timeout = 7 s, promotion.gaet = strict");
-    RecordedReloadReply answer = reload();
-    assertThat(answer.exit).isEqualTo(ExitCode.CONFIGURATION);
-    assertThat(answer.error)
+    RecordedReloadReply response = reload();
+    assertThat(response.exit).isEqualTo(ExitCode.CONFIGURATION);
+    assertThat(response.error)
         .contains("\n" + file + ":5: ")
         .contains("promotion.gaet is unknown; did you mean gate?");
     assertThat(read).isEmpty();
@@ -102,10 +102,10 @@ public class ReloadHandlerTest {
   void reportsFailedSettingAndRetriesItOnNextReload() throws Exception {
     write("hooks.timeout = 5 s, metrics.listen = \"127.0.0.1:1\"");
     for (int i = 0; i < 2; i++) {
-      RecordedReloadReply answer = reload();
-      assertThat(answer.exit).isEqualTo(ExitCode.REFUSED);
-      assertThat(answer.list("failed")).containsExactly("metrics.listen: that port is taken");
-      assertThat(answer.list("restart")).isEmpty();
+      RecordedReloadReply response = reload();
+      assertThat(response.exit).isEqualTo(ExitCode.REFUSED);
+      assertThat(response.list("failed")).containsExactly("metrics.listen: that port is taken");
+      assertThat(response.list("restart")).isEmpty();
     }
   }
 

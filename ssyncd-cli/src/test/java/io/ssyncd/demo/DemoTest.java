@@ -13,9 +13,9 @@ import org.junit.jupiter.api.Test;
 class DemoTest {
   @Test
   void demoFailsOverWithoutLosingReplicatedSessions() throws Exception {
-    ByteArrayOutputStream said = new ByteArrayOutputStream();
-    int status = new Demo(new PrintStream(said, true, StandardCharsets.UTF_8)).run();
-    String output = said.toString(StandardCharsets.UTF_8);
+    ByteArrayOutputStream outputBytes = new ByteArrayOutputStream();
+    int status = new Demo(new PrintStream(outputBytes, true, StandardCharsets.UTF_8)).run();
+    String output = outputBytes.toString(StandardCharsets.UTF_8);
 
     // The demo may kill the leader before its last batch is committed, so a few sessions may be
     // missing.

@@ -28,9 +28,9 @@ class ManPageGeneratorTest {
   @Test
   void manPagesCoverEveryCommandAndSetting() {
     String tool = file("man/man1/ssyncdctl.1");
-    for (List<String> verbs : io.ssyncd.ctl.Main.topics().values()) {
-      for (String verb : verbs) {
-        assertThat(tool).contains("\\fBssyncdctl " + verb);
+    for (List<String> commands : io.ssyncd.ctl.Main.commandNamesByHeading().values()) {
+      for (String commandName : commands) {
+        assertThat(tool).contains("\\fBssyncdctl " + commandName);
       }
     }
     String conf = file("man/man5/ssyncd.conf.5");
@@ -70,10 +70,10 @@ class ManPageGeneratorTest {
 
   @Test
   void manRendersPagesWithoutWarnings() throws Exception {
-    assumeTrue(has("man"), "no man here");
+    assumeTrue(isInstalled("man"), "no man here");
     for (String name : FILES.keySet()) {
       if (name.startsWith("man/")) {
-        Path page = written(name);
+        Path page = writeToTempFile(name);
         assertThat(
                 run(
                     "sh",
@@ -89,10 +89,10 @@ class ManPageGeneratorTest {
 
   @Test
   void mandocLintReportsNoWarnings() throws Exception {
-    assumeTrue(has("mandoc"), "no mandoc here");
+    assumeTrue(isInstalled("mandoc"), "no mandoc here");
     for (String name : FILES.keySet()) {
       if (name.startsWith("man/")) {
-        assertThat(run("mandoc", "-T", "lint", "-W", "warning", written(name).toString()))
+        assertThat(run("mandoc", "-T", "lint", "-W", "warning", writeToTempFile(name).toString()))
             .as(name)
             .isEmpty();
       }
@@ -102,10 +102,10 @@ class ManPageGeneratorTest {
   @Test
   void completionScriptsHaveValidShellSyntax() throws Exception {
     for (String shell : List.of("bash", "zsh")) {
-      if (has(shell)) {
+      if (isInstalled(shell)) {
         for (String name : FILES.keySet()) {
           if (name.startsWith(shell)) {
-            assertThat(run(shell, "-n", written(name).toString())).as(name).isEmpty();
+            assertThat(run(shell, "-n", writeToTempFile(name).toString())).as(name).isEmpty();
           }
         }
       }
@@ -114,8 +114,8 @@ class ManPageGeneratorTest {
 
   @Test
   void bashCompletesCommandNames() throws Exception {
-    assumeTrue(has("bash"), "no bash here");
-    Path script = written("bash-completion/completions/ssyncdctl");
+    assumeTrue(isInstalled("bash"), "no bash here");
+    Path script = writeToTempFile("bash-completion/completions/ssyncdctl");
     String offered =
         run(
             "bash",
@@ -131,12 +131,12 @@ class ManPageGeneratorTest {
     return FILES.getOrDefault(name, "");
   }
 
-  private Path written(String name) throws IOException {
+  private Path writeToTempFile(String name) throws IOException {
     Path file = dir.resolve(name.replace('/', '_'));
     return Files.writeString(file, file(name));
   }
 
-  private static boolean has(String command) throws Exception {
+  private static boolean isInstalled(String command) throws Exception {
     return new ProcessBuilder("sh", "-c", "command -v " + command)
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)

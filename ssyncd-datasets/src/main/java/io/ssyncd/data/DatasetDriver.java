@@ -20,13 +20,13 @@ public interface DatasetDriver {
    * Marks the start of a replication cycle or request. Until the next call, the driver may briefly
    * cache listings, as long as it changes nothing. Before the first call, it caches nothing.
    */
-  default void beginStep() {}
+  default void beginCycle() {}
 
   /**
    * Throws an exception with the reason if this host cannot hold the dataset. Changes nothing on
    * disk.
    */
-  void check() throws IOException;
+  void checkHostRequirements() throws IOException;
 
   /**
    * Creates the location for replicas if needed, and completes or undoes interrupted operations.
@@ -98,7 +98,7 @@ public interface DatasetDriver {
    * Returns an object from which another member can pull the given generation (snapshot). The
    * generation must be complete on this disk.
    */
-  SnapshotOffer offer(GenerationName name) throws IOException;
+  SnapshotOffer createOffer(GenerationName name) throws IOException;
 
   /**
    * Updates the local replica to the given generation (snapshot) by pulling it from another member.
@@ -122,7 +122,7 @@ public interface DatasetDriver {
    * Destroys one of the {@link DiskStatus#preservedCopies}, and returns the names of its datasets,
    * snapshots and subvolumes.
    */
-  List<String> dropPreservedCopy(String aside, boolean dryRun) throws IOException;
+  List<String> dropPreservedCopy(String copyName, boolean dryRun) throws IOException;
 
   /**
    * The state of a dataset's disk.

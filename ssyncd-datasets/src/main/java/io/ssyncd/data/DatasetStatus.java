@@ -9,14 +9,15 @@ import org.jspecify.annotations.Nullable;
  * cluster.
  *
  * @param liveMember the member on which the dataset is live according to the Raft log; null before
- *     {@link Datasets#start}
+ *     {@link Datasets#startReplication}
  * @param serving whether that member is reachable and confirms that the dataset is live
  * @param failingMembers the reachable members whose last operation failed; their recorded state may
  *     be outdated
  * @param origin a description of how the dataset went live; may be empty
  * @param generations the retained generations, oldest first
  * @param replicas the replicas of all other balancers, by member name
- * @param preservedCopies this host's preserved copies, which {@link Datasets#drop} accepts
+ * @param preservedCopies this host's preserved copies, which {@link Datasets#dropPreservedCopy}
+ *     accepts
  * @param freeBytes the free space in this host's pool; -1 if unknown
  * @param pulledBytes the bytes that this daemon has received
  * @param failures the number of this daemon's failed replication cycles

@@ -23,13 +23,13 @@ public interface Datasets extends AutoCloseable {
    * @param force whether to restart a dataset that is already replicated; the other members then
    *     turn their replicas into preserved copies
    */
-  Generation start(String set, boolean force) throws IOException;
+  Generation startReplication(String set, boolean force) throws IOException;
 
   /**
    * Makes the leader take a snapshot now if the dataset has changed, and returns the newest
    * generation. Works on any balancer.
    */
-  Generation snapshot(String set) throws IOException;
+  Generation takeSnapshot(String set) throws IOException;
 
   /** Updates this member's replica to the newest generation now, and returns that generation. */
   Generation pull(String set) throws IOException;
@@ -39,7 +39,7 @@ public interface Datasets extends AutoCloseable {
    *
    * @return the datasets or paths that were destroyed, or would be in a dry run
    */
-  List<String> drop(String name, boolean dryRun) throws IOException;
+  List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException;
 
   /**
    * Stops dataset replication; call this after Raft has stopped. Waits up to a minute for the next

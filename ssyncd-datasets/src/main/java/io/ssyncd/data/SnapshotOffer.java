@@ -34,7 +34,7 @@ public interface SnapshotOffer {
      * Returns whether a replica whose newest snapshot has this ID needs at most an incremental
      * transfer.
      */
-    public boolean isReachableFrom(String snapshotId) {
+    public boolean canUpdateIncrementallyFrom(String snapshotId) {
       return id.equals(snapshotId) || bases.contains(snapshotId);
     }
   }

@@ -20,20 +20,20 @@ public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
    * @param all the candidates, oldest first
    */
   public Set<GenerationName> selectRetained(List<Generation> all) {
-    Set<GenerationName> kept = new HashSet<>();
-    selectRetained(all, Math.max(1, seconds), TimeUnit.SECONDS, kept);
-    selectRetained(all, minutes, TimeUnit.MINUTES, kept);
-    selectRetained(all, hours, TimeUnit.HOURS, kept);
-    selectRetained(all, days, TimeUnit.DAYS, kept);
-    return kept;
+    Set<GenerationName> retained = new HashSet<>();
+    selectRetained(all, Math.max(1, seconds), TimeUnit.SECONDS, retained);
+    selectRetained(all, minutes, TimeUnit.MINUTES, retained);
+    selectRetained(all, hours, TimeUnit.HOURS, retained);
+    selectRetained(all, days, TimeUnit.DAYS, retained);
+    return retained;
   }
 
   private static void selectRetained(
-      List<Generation> all, int count, TimeUnit period, Set<GenerationName> kept) {
+      List<Generation> all, int count, TimeUnit period, Set<GenerationName> retained) {
     Set<Long> periods = new HashSet<>();
     for (int i = all.size() - 1; i >= 0 && periods.size() < count; i--) {
       if (periods.add(all.get(i).takenMs() / period.toMillis(1))) {
-        kept.add(all.get(i).name());
+        retained.add(all.get(i).name());
       }
     }
   }

@@ -32,12 +32,12 @@ public final class EditHistory {
     historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
     historyByPath.forEach((path, seen) -> forgetUpTo(base, path, seen));
     for (TreeEntry entry : local.values()) {
-      if (ThreeWayMerge.sameContent(entry, base.get(entry.path()))) {
+      if (ThreeWayMerge.hasSameContent(entry, base.get(entry.path()))) {
         historyByPath.remove(entry.path());
         continue;
       }
       List<TreeEntry> seen = historyByPath.computeIfAbsent(entry.path(), path -> new ArrayList<>());
-      seen.removeIf(earlier -> ThreeWayMerge.sameContent(earlier, entry));
+      seen.removeIf(earlier -> ThreeWayMerge.hasSameContent(earlier, entry));
       seen.add(entry);
       if (seen.size() > MAX_HISTORY_PER_PATH) {
         seen.remove(0);
@@ -51,7 +51,7 @@ public final class EditHistory {
    */
   private static void forgetUpTo(Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
     for (int at = seen.size() - 1; at >= 0; at--) {
-      if (ThreeWayMerge.sameContent(seen.get(at), base.get(path))) {
+      if (ThreeWayMerge.hasSameContent(seen.get(at), base.get(path))) {
         seen.subList(0, at + 1).clear();
         return;
       }
@@ -69,6 +69,6 @@ public final class EditHistory {
    */
   boolean contains(TreeEntry entry) {
     return historyByPath.getOrDefault(entry.path(), List.of()).stream()
-        .anyMatch(seen -> ThreeWayMerge.sameContent(seen, entry));
+        .anyMatch(seen -> ThreeWayMerge.hasSameContent(seen, entry));
   }
 }

@@ -62,7 +62,7 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * Returns the paths whose local state was left out when the directory was last prepared for
-   * publishing by {@link #collect(Manifest, boolean)}.
+   * publishing by {@link #prepareForPublishing(Manifest, boolean)}.
    */
   default List<WithheldPath> omittedPaths() {
     return List.of();
@@ -82,14 +82,16 @@ public interface LocalTree extends AutoCloseable {
    *     missing
    * @param force whether to skip that safety check
    */
-  Manifest collect(Manifest before, boolean force) throws IOException, RefusedException;
+  Manifest prepareForPublishing(Manifest before, boolean force)
+      throws IOException, RefusedException;
 
   /**
-   * Prepares the live directory for publishing, like {@link #collect(Manifest, boolean)} without
-   * {@code force}. Reuses the last scan if no file change was reported since.
+   * Prepares the live directory for publishing, like {@link #prepareForPublishing(Manifest,
+   * boolean)} without {@code force}. Reuses the last scan if no file change was reported since.
    */
-  default Manifest collectScanned(Manifest before) throws IOException, RefusedException {
-    return collect(before, /* force= */ false);
+  default Manifest prepareLastScanForPublishing(Manifest before)
+      throws IOException, RefusedException {
+    return prepareForPublishing(before, /* force= */ false);
   }
 
   /**
@@ -97,7 +99,8 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param from an absolute path
    */
-  Manifest collect(Path from, Manifest before, boolean force) throws IOException, RefusedException;
+  Manifest prepareForPublishing(Path from, Manifest before, boolean force)
+      throws IOException, RefusedException;
 
   /**
    * Returns the manifest of the installed version. Also copies that version's file contents back
@@ -129,7 +132,8 @@ public interface LocalTree extends AutoCloseable {
    *     published that version and its rollout never completed
    * @return whether a conflict copy was saved
    */
-  boolean switchTo(long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
+  boolean installVersion(
+      long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException;
 
   /**
@@ -142,8 +146,8 @@ public interface LocalTree extends AutoCloseable {
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException;
 
   /** Merges a staged version into the live directory. */
-  default boolean switchTo(long version, Manifest next) throws IOException {
-    return switchTo(version, next, DisplacedEdit.Cause.CONFLICT, /* preserveBase= */ false);
+  default boolean installVersion(long version, Manifest next) throws IOException {
+    return installVersion(version, next, DisplacedEdit.Cause.CONFLICT, /* preserveBase= */ false);
   }
 
   /**
@@ -152,7 +156,7 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return the last version that the directory held completely, or 0 for none
    */
-  long resumeInterruptedSwitch() throws IOException;
+  long resumeInterruptedInstall() throws IOException;
 
   /**
    * Records the current contents of files that are still being edited in the {@link EditHistory}.
@@ -172,13 +176,13 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return false if a copy is still open for writing, so that the call must be repeated
    */
-  boolean releaseCopiesIn(long version, Manifest proven) throws IOException;
+  boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException;
 
   /**
    * Clears the list that {@link #displacedEdits} returns. The conflict copies stay on disk, and may
    * be pruned from now on.
    */
-  void dismiss() throws IOException;
+  void dismissConflictCopies() throws IOException;
 
   /**
    * Records that the files that this member published from its live directory have become the given

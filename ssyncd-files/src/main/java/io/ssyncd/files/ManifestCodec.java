@@ -48,7 +48,7 @@ public final class ManifestCodec {
    * Returns a hash of the manifest that ignores modification times. Two directories count as equal
    * if these hashes match.
    */
-  public static Hash digest(Manifest manifest) {
+  public static Hash digestIgnoringTimes(Manifest manifest) {
     MessageDigest digest = Hash.newDigest();
     write(manifest, entry -> 0, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
     return new Hash(Bytes.of(digest.digest()));
@@ -112,7 +112,7 @@ public final class ManifestCodec {
           "the file list is corrupt: it has " + in.available() + " trailing bytes");
     }
     try {
-      TreeRules.check(entries);
+      TreeRules.validateEntries(entries);
     } catch (RefusedException e) {
       throw new IOException("the file list is invalid: " + e.getMessage(), e);
     }
@@ -136,9 +136,9 @@ public final class ManifestCodec {
     String target = null;
     if (type == TreeEntry.Type.FILE) {
       size = in.readLong();
-      byte[] its = new byte[Hash.LENGTH];
-      in.readFully(its);
-      hash = new Hash(Bytes.of(its));
+      byte[] hashBytes = new byte[Hash.LENGTH];
+      in.readFully(hashBytes);
+      hash = new Hash(Bytes.of(hashBytes));
     } else if (type == TreeEntry.Type.LINK) {
       target = in.readUTF();
     }

@@ -44,8 +44,8 @@ public final class ThreeWayMerge {
     // Restore the parent directories of each entry that the incoming version changed, even if they
     // were deleted or replaced locally.
     for (TreeEntry entry : incoming.values()) {
-      if (!sameContent(entry, base.get(entry.path()))
-          && sameContent(entry, merged.get(entry.path()))) {
+      if (!hasSameContent(entry, base.get(entry.path()))
+          && hasSameContent(entry, merged.get(entry.path()))) {
         for (String at = TreeRules.parent(entry.path()); !at.isEmpty(); at = TreeRules.parent(at)) {
           if (!isDirectory(merged.get(at))) {
             merged.put(at, Objects.requireNonNull(incoming.get(at)));
@@ -73,9 +73,9 @@ public final class ThreeWayMerge {
       @Nullable TreeEntry incoming,
       EditHistory history) {
     boolean keepsLocal =
-        !sameContent(local, base)
-            && !sameContent(local, incoming)
-            && (incoming == null || sameContent(incoming, base) || history.contains(incoming));
+        !hasSameContent(local, base)
+            && !hasSameContent(local, incoming)
+            && (incoming == null || hasSameContent(incoming, base) || history.contains(incoming));
     TreeEntry content = keepsLocal ? local : incoming;
     if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
       return content;
@@ -84,14 +84,15 @@ public final class ThreeWayMerge {
       // Both members created this path. If their contents are equal, also remove the group and
       // other permissions that the local mode lacks. If the contents differ, ignore the local mode,
       // because it was chosen for the local content.
-      return sameContent(local, incoming)
+      return hasSameContent(local, incoming)
           ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
     // Take owner, group and mode from one side, because a mixture could grant access that neither
     // side granted. Local content that is kept also keeps the permissions that its author chose.
-    boolean accessChangedLocally = keepsLocal && !sameAccess(local, base);
-    TreeEntry access = accessChangedLocally || sameAccess(incoming, base) ? local : incoming;
+    boolean accessChangedLocally = keepsLocal && !hasSameOwnerAndMode(local, base);
+    TreeEntry access =
+        accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;
     int revoked = GROUP_AND_OTHERS & base.mode() & ~(local.mode() & incoming.mode());
     return withAccess(content, access, revoked);
   }
@@ -118,7 +119,7 @@ public final class ThreeWayMerge {
    * Returns whether both entries are null, or have the same type and the same content hash or link
    * target.
    */
-  public static boolean sameContent(@Nullable TreeEntry one, @Nullable TreeEntry other) {
+  public static boolean hasSameContent(@Nullable TreeEntry one, @Nullable TreeEntry other) {
     if (one == null || other == null) {
       return one == null && other == null;
     }
@@ -127,7 +128,7 @@ public final class ThreeWayMerge {
         && Objects.equals(one.target(), other.target());
   }
 
-  private static boolean sameAccess(TreeEntry one, TreeEntry other) {
+  private static boolean hasSameOwnerAndMode(TreeEntry one, TreeEntry other) {
     return one.mode() == other.mode()
         && one.owner().equals(other.owner())
         && one.group().equals(other.group());

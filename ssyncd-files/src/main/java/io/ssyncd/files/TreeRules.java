@@ -44,7 +44,7 @@ public final class TreeRules {
    *
    * @throws RefusedException for the first entry that violates a rule
    */
-  public static void check(List<TreeEntry> entries) throws RefusedException {
+  public static void validateEntries(List<TreeEntry> entries) throws RefusedException {
     Set<String> directories = new HashSet<>(Set.of(""));
     int files = 0;
     long bytes = 0;

@@ -24,7 +24,7 @@ public final class UndoneChanges {
    * {@code result} lacks. Returns each affected path with a description of its state in {@code
    * edited}.
    */
-  public static SortedMap<String, String> find(
+  public static SortedMap<String, String> findUndone(
       Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
     SortedMap<String, String> undone = new TreeMap<>();
     for (TreeEntry now : result.values()) {
@@ -33,7 +33,7 @@ public final class UndoneChanges {
       if (wanted == null
           ? before != null && before.type() == now.type()
           : losesAccessChange(before, wanted, now)) {
-        undone.put(now.path(), state(wanted));
+        undone.put(now.path(), describeState(wanted));
       }
     }
     // When a deleted file is restored, do not also report its restored parent directories.
@@ -55,7 +55,7 @@ public final class UndoneChanges {
       // The path is new, so report only a lost owner or mode on identical content. Different
       // content is already saved with its mode in a conflict copy. Removed group and other
       // permissions are not reported, because the merge removes them deliberately.
-      return ThreeWayMerge.sameContent(wanted, now)
+      return ThreeWayMerge.hasSameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }
     return (lostBits & (before.mode() ^ wanted.mode())) != 0
@@ -67,16 +67,17 @@ public final class UndoneChanges {
    * Describes an entry by its mode and owner, or returns {@link #DELETED} for null. The text is
    * stored on disk, compared and shown to operators.
    */
-  public static String state(@Nullable TreeEntry entry) {
+  public static String describeState(@Nullable TreeEntry entry) {
     return entry == null
         ? DELETED
-        : state(entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
+        : describeState(entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
   }
 
   /**
-   * Describes an existing path by its mode and owner, in the format of {@link #state(TreeEntry)}.
+   * Describes an existing path by its mode and owner, in the format of {@link
+   * #describeState(TreeEntry)}.
    */
-  public static String state(boolean link, int mode, String owner, String group) {
+  public static String describeState(boolean link, int mode, String owner, String group) {
     return (link ? "" : String.format(Locale.ROOT, "mode %04o and ", mode))
         + "owner "
         + owner

@@ -13,9 +13,9 @@ class HashTest {
 
   @Test
   void opensslHashesMatchJdkHashes() throws Exception {
-    MessageDigest ours = NativeSha256.tryCreate();
-    assumeTrue(ours != null, "OpenSSL is installed");
-    MessageDigest jdks = MessageDigest.getInstance("SHA-256");
+    MessageDigest openssl = NativeSha256.tryCreate();
+    assumeTrue(openssl != null, "OpenSSL is installed");
+    MessageDigest jdk = MessageDigest.getInstance("SHA-256");
     Random random = new Random(SEED);
     for (int i = 0; i < 200; i++) {
       for (int pieces = random.nextInt(4); pieces > 0; pieces--) {
@@ -23,12 +23,12 @@ class HashTest {
         random.nextBytes(bytes);
         int from = random.nextInt(bytes.length + 1);
         ByteBuffer piece = ByteBuffer.wrap(bytes, from, bytes.length - from);
-        ours.update(piece.duplicate());
-        jdks.update(piece);
+        openssl.update(piece.duplicate());
+        jdk.update(piece);
       }
-      ours.update((byte) i);
-      jdks.update((byte) i);
-      assertThat(ours.digest()).as("seed %s, round %s", SEED, i).isEqualTo(jdks.digest());
+      openssl.update((byte) i);
+      jdk.update((byte) i);
+      assertThat(openssl.digest()).as("seed %s, round %s", SEED, i).isEqualTo(jdk.digest());
     }
   }
 

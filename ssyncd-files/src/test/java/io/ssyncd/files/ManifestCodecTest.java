@@ -35,9 +35,9 @@ class ManifestCodecTest {
   @Test
   void digestIgnoresModificationTimes() {
     Manifest touched = new Manifest(List.of(file("a.cfg", 7)));
-    assertThat(ManifestCodec.digest(touched))
-        .isEqualTo(ManifestCodec.digest(new Manifest(List.of(file("a.cfg", 8)))))
-        .isNotEqualTo(ManifestCodec.digest(new Manifest(List.of(file("b.cfg", 7)))));
+    assertThat(ManifestCodec.digestIgnoringTimes(touched))
+        .isEqualTo(ManifestCodec.digestIgnoringTimes(new Manifest(List.of(file("a.cfg", 8)))))
+        .isNotEqualTo(ManifestCodec.digestIgnoringTimes(new Manifest(List.of(file("b.cfg", 7)))));
     assertThat(ManifestCodec.encode(touched))
         .isNotEqualTo(ManifestCodec.encode(new Manifest(List.of(file("a.cfg", 8)))));
   }

@@ -114,7 +114,7 @@ class ThreeWayMergeTest {
       Map<String, TreeEntry> incoming = tree(randomTree(random, "")).byPath();
       Manifest merged =
           ThreeWayMerge.mergeTrees(base, tree(randomTree(random, "")).byPath(), incoming, history);
-      TreeRules.check(merged.entries());
+      TreeRules.validateEntries(merged.entries());
       assertThat(ThreeWayMerge.mergeTrees(base, merged.byPath(), incoming, history))
           .as("seed %d, round %d", seed, round)
           .isEqualTo(merged);

@@ -39,7 +39,7 @@ class TreeRulesTest {
   }
 
   private static void assertRefused(Reason reason, TreeEntry... entries) {
-    assertThatThrownBy(() -> TreeRules.check(List.of(entries)))
+    assertThatThrownBy(() -> TreeRules.validateEntries(List.of(entries)))
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason));
     // The decoder must also reject these entries, in case a member sends them without validation.
@@ -47,7 +47,7 @@ class TreeRulesTest {
     assertThatThrownBy(() -> ManifestCodec.decode(bytes)).isInstanceOf(IOException.class);
   }
 
-  private static Manifest good() {
+  private static Manifest validManifest() {
     return Manifest.of(
         List.of(
             file("certs/a.pem"),
@@ -60,7 +60,7 @@ class TreeRulesTest {
 
   @Test
   void roundTripsManifestSortedByUtf8Bytes() throws Exception {
-    Manifest manifest = good();
+    Manifest manifest = validManifest();
     assertThat(manifest.entries())
         .extracting(TreeEntry::path)
         .containsExactly(
@@ -126,9 +126,9 @@ class TreeRulesTest {
 
   @Test
   void aRefusalGivesAReadableLimitAndPointsToDatasets() {
-    assertThatThrownBy(() -> TreeRules.check(List.of(files(TreeRules.MAX_FILES + 1, 1))))
+    assertThatThrownBy(() -> TreeRules.validateEntries(List.of(files(TreeRules.MAX_FILES + 1, 1))))
         .hasMessageContainingAll("10,000 files", "docs/guides/datasets.md", "stopped at 010000");
-    assertThatThrownBy(() -> TreeRules.check(List.of(files(7, TreeRules.MAX_FILE_BYTES))))
+    assertThatThrownBy(() -> TreeRules.validateEntries(List.of(files(7, TreeRules.MAX_FILE_BYTES))))
         .hasMessageContainingAll("100 MiB", "docs/guides/datasets.md", "stopped at 000006");
     assertThatThrownBy(() -> TreeRules.checkSize("video", TreeRules.MAX_FILE_BYTES + 1))
         .hasMessageContainingAll("video", "16 MiB", "docs/guides/datasets.md");
@@ -166,17 +166,17 @@ class TreeRulesTest {
   void corruptManifestDecodesValidlyOrThrowsIoException() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
-    byte[] whole = ManifestCodec.encode(good());
+    byte[] intact = ManifestCodec.encode(validManifest());
     int read = 0;
     int refused = 0;
     for (int i = 0; i < 20_000; i++) {
       int cut = random.nextInt(3) * random.nextInt(40);
-      byte[] bytes = Arrays.copyOf(whole, whole.length - cut);
+      byte[] bytes = Arrays.copyOf(intact, intact.length - cut);
       for (int flips = random.nextInt(1, 4); flips > 0; flips--) {
         bytes[random.nextInt(bytes.length)] = (byte) random.nextInt(256);
       }
       try {
-        TreeRules.check(ManifestCodec.decode(bytes).entries());
+        TreeRules.validateEntries(ManifestCodec.decode(bytes).entries());
         read++;
       } catch (IOException e) {
         refused++;

@@ -72,9 +72,10 @@ public final class BatchBuilder {
       return false;
     }
     Kind kind = kindOf(mutation);
-    String name = nameOf(mutation);
-    Map<String, Integer> known = scopeIndexes.computeIfAbsent(kind, unused -> new HashMap<>());
-    Integer scope = known.get(name);
+    String name = scopeNameOf(mutation);
+    Map<String, Integer> indexesByName =
+        scopeIndexes.computeIfAbsent(kind, unused -> new HashMap<>());
+    Integer scope = indexesByName.get(name);
     byte[] newName = scope == null ? EntryCodec.encodeUtf8(new Scope(kind, name).name()) : NONE;
     int scopeBytes = scope == null ? 2 + newName.length : 0;
     int mutationBytes = 1 + 2 + bodySize(mutation);
@@ -88,7 +89,7 @@ public final class BatchBuilder {
         return false;
       }
       scope = scopeCount++;
-      known.put(name, scope);
+      indexesByName.put(name, scope);
       if (newForm) {
         forms.add(kind.code());
       }
@@ -96,7 +97,7 @@ public final class BatchBuilder {
       scopes.put((byte) kind.code()).put((byte) newName.length).put(newName);
     }
     mutations = ensureCapacity(mutations, mutationBytes);
-    write(mutation, scope, mutations);
+    writeMutation(mutation, scope, mutations);
     count++;
     return true;
   }
@@ -212,7 +213,7 @@ public final class BatchBuilder {
     return EntryCodec.allocateEntry(forms, type, length);
   }
 
-  private static void write(Mutation mutation, int scope, ByteBuffer to) {
+  private static void writeMutation(Mutation mutation, int scope, ByteBuffer to) {
     if (mutation instanceof Mutation.Put put) {
       to.put((byte) EntryCodec.PUT).putShort((short) scope);
       RecordCodec.write(put.session(), to);
@@ -242,7 +243,7 @@ public final class BatchBuilder {
    * Returns the mutation's farm, table or map name without creating a {@link Scope}, which would
    * dominate the encoding time.
    */
-  private static String nameOf(Mutation mutation) {
+  private static String scopeNameOf(Mutation mutation) {
     if (mutation instanceof Mutation.ClearScope clear) {
       return clear.scope().name();
     }

@@ -29,7 +29,7 @@ final class EntryDecoder {
 
   Entry decode() throws MalformedEntryException {
     try {
-      Entry entry = read();
+      Entry entry = readEntry();
       reader.requireEnd();
       return entry;
     } catch (IllegalArgumentException cause) {
@@ -39,7 +39,7 @@ final class EntryDecoder {
     }
   }
 
-  private Entry read() throws MalformedEntryException {
+  private Entry readEntry() throws MalformedEntryException {
     int version = reader.readU8("version");
     if (version == 0) {
       throw reader.malformedException("the log entry has the invalid format version 0");
@@ -259,7 +259,7 @@ final class EntryDecoder {
     return present == 1 ? new Scope(kind, readName("scope")) : null;
   }
 
-  private String readName(String of) throws MalformedEntryException {
-    return interner.name(reader.readString("name of the " + of));
+  private String readName(String nameType) throws MalformedEntryException {
+    return interner.name(reader.readString("name of the " + nameType));
   }
 }

@@ -128,25 +128,25 @@ public record LogConfig(
 
   /** Returns a copy that uses mutual TLS. */
   public LogConfig withTls(TlsFiles files) {
-    return with(Optional.of(files), allow, pairing, key);
+    return copyWithNetworkSettings(Optional.of(files), allow, pairing, key);
   }
 
   /** Returns a copy that also accepts connections from the given address ranges. */
   public LogConfig withAllow(List<AddressRange> ranges) {
-    return with(tls, ranges, pairing, key);
+    return copyWithNetworkSettings(tls, ranges, pairing, key);
   }
 
   /** Returns a copy that lets a second member join automatically (pair mode). */
   public LogConfig withPairing(Pairing pairingConfig) {
-    return with(tls, allow, Optional.of(pairingConfig), key);
+    return copyWithNetworkSettings(tls, allow, Optional.of(pairingConfig), key);
   }
 
   /** Returns a copy in which members authenticate each other with the given shared key. */
   public LogConfig withKey(SharedKey shared) {
-    return with(tls, allow, pairing, Optional.of(shared));
+    return copyWithNetworkSettings(tls, allow, pairing, Optional.of(shared));
   }
 
-  private LogConfig with(
+  private LogConfig copyWithNetworkSettings(
       Optional<TlsFiles> files,
       List<AddressRange> ranges,
       Optional<Pairing> pairingConfig,

@@ -72,7 +72,7 @@ public final class OwnFiles {
   public static void close(Path directory) {
     try {
       int mode = mode(directory);
-      if ((mode & GROUP_AND_OTHER_BITS) != 0 && isShared(directory)) {
+      if ((mode & GROUP_AND_OTHER_BITS) != 0 && isSharedWithOtherUsers(directory)) {
         log.warn(
             "Other users can access {} (mode {}). ssyncd leaves the mode unchanged because the"
                 + " directory also holds other files. Give ssyncd a directory of its own.",
@@ -119,7 +119,7 @@ public final class OwnFiles {
    * Returns whether other users appear to use the directory: it has the sticky bit, a file of
    * another non-root user, or a subdirectory or socket that others can access.
    */
-  private static boolean isShared(Path directory) throws IOException {
+  private static boolean isSharedWithOtherUsers(Path directory) throws IOException {
     Object owner = Files.getAttribute(directory, "unix:uid");
     boolean shared = (mode(directory) & STICKY_BIT) != 0;
     for (File file : listFiles(directory)) {

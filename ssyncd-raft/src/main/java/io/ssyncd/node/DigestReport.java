@@ -80,7 +80,7 @@ public record DigestReport(
 
   /** Returns whether any member's digest is known to differ from the most common digest. */
   public boolean differs() {
-    return has(Result.DIFFERS);
+    return hasMemberWithResult(Result.DIFFERS);
   }
 
   /** Returns whether all members were compared and have the same digest. */
@@ -88,7 +88,7 @@ public record DigestReport(
     return members.stream().allMatch(member -> member.result() == Result.EQUAL);
   }
 
-  private boolean has(Result result) {
+  private boolean hasMemberWithResult(Result result) {
     return members.stream().anyMatch(member -> member.result() == result);
   }
 }

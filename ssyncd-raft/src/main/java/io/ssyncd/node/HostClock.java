@@ -112,7 +112,7 @@ public final class HostClock {
           "This host's clock jumped {} ms {}. Session timestamps may be off by that amount.",
           Math.abs(jump),
           jump > 0 ? "forward" : "backward");
-      updateError();
+      updateClockError();
     }
     return wall;
   }
@@ -147,7 +147,7 @@ public final class HostClock {
   public synchronized void setPeerClocks(Collection<Long> aheadOfSteadyMs) {
     long before = errorMillis();
     peerClockOffsetsMs = List.copyOf(aheadOfSteadyMs);
-    updateError();
+    updateClockError();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // The median of the members' clocks has jumped forward, although this host's clock has not.
       // Treat that as a forward clock step.
@@ -163,7 +163,7 @@ public final class HostClock {
     }
   }
 
-  private void updateError() {
+  private void updateClockError() {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -steppedBackMs()

@@ -57,13 +57,13 @@ public final class Strangers {
    * there.
    */
   public List<Way> ways(Path path) throws IOException {
-    Path there = path.toAbsolutePath();
-    while (!Files.exists(there) && there.getParent() != null) {
-      there = there.getParent();
+    Path existingPath = path.toAbsolutePath();
+    while (!Files.exists(existingPath) && existingPath.getParent() != null) {
+      existingPath = existingPath.getParent();
     }
-    Path file = there.toRealPath();
+    Path file = existingPath.toRealPath();
     Set<Path> all = new LinkedHashSet<>();
-    for (Path at = there; at != null; at = at.getParent()) {
+    for (Path at = existingPath; at != null; at = at.getParent()) {
       for (Path on = at.toRealPath(); on != null; on = on.getParent()) {
         all.add(on);
       }
@@ -108,7 +108,7 @@ public final class Strangers {
               + "; to fix this: "
               + buildFixCommand("g-w", at);
     }
-    return Optional.ofNullable(text).map(said -> new Way(at, everybody, said));
+    return Optional.ofNullable(text).map(message -> new Way(at, everybody, message));
   }
 
   /**

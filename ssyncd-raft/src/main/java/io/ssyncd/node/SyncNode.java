@@ -110,11 +110,11 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeComponents.Observers audience = new NodeComponents.Observers(listeners, statusParts);
+    NodeComponents.Observers observers = new NodeComponents.Observers(listeners, statusParts);
     lifecycle.start(
         directory ->
             new NodeComponents(
-                config, tuning, raft, table, services, endpoints, host, directory, audience));
+                config, tuning, raft, table, services, endpoints, host, directory, observers));
   }
 
   /**
@@ -145,7 +145,7 @@ public final class SyncNode implements AutoCloseable {
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
-    Duration node = requireStarted().ticks.timeSinceLastTick();
+    Duration node = requireStarted().dispatcher.timeSinceLastTick();
     Duration log = raft.stalled();
     return node.compareTo(log) > 0 ? node : log;
   }
@@ -155,7 +155,7 @@ public final class SyncNode implements AutoCloseable {
    * member leads. Never blocks.
    */
   public FollowedSinks followed() {
-    return requireStarted().followerWrites.status();
+    return requireStarted().standbySync.status();
   }
 
   /**
@@ -308,7 +308,7 @@ public final class SyncNode implements AutoCloseable {
    * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
-    return requireStarted().snapshots.abandon();
+    return requireStarted().snapshots.abandonRestore();
   }
 
   /**
@@ -342,7 +342,7 @@ public final class SyncNode implements AutoCloseable {
    *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
-    return requireStarted().imports.begin(name);
+    return requireStarted().imports.beginImport(name);
   }
 
   /**
@@ -445,7 +445,7 @@ public final class SyncNode implements AutoCloseable {
    * blocks.
    */
   public boolean isOutOfService() {
-    return requireStarted().outOfService.isEnabled();
+    return requireStarted().maintenanceMode.isEnabled();
   }
 
   /**

@@ -96,7 +96,7 @@ final class AppliedRequests {
   }
 
   /** Returns an unmodifiable view of the remembered requests, oldest first. */
-  Map<UUID, RequestResult> all() {
+  Map<UUID, RequestResult> unmodifiableView() {
     return Collections.unmodifiableMap(requests);
   }
 

@@ -63,11 +63,11 @@ final class RecordsByScope {
   }
 
   void clear(Scope scope) {
-    byName(scope.kind()).remove(scope.name());
+    storesOfKind(scope.kind()).remove(scope.name());
   }
 
   void clear(Kind kind) {
-    byName(kind).clear();
+    storesOfKind(kind).clear();
   }
 
   /**
@@ -76,7 +76,7 @@ final class RecordsByScope {
    */
   ScopeRecordStore createStore(Scope scope) {
     ScopeRecordStore table = new ScopeRecordStore(scope, encodeBuffer);
-    byName(scope.kind()).put(scope.name(), table);
+    storesOfKind(scope.kind()).put(scope.name(), table);
     return table;
   }
 
@@ -86,21 +86,21 @@ final class RecordsByScope {
   }
 
   @Nullable ScopeRecordStore findStore(Scope scope) {
-    return byName(scope.kind()).get(scope.name());
+    return storesOfKind(scope.kind()).get(scope.name());
   }
 
   private @Nullable ScopeRecordStore findStore(SessionKey key) {
-    return byName(key.kind()).get(key.scopeName());
+    return storesOfKind(key.kind()).get(key.scopeName());
   }
 
-  SortedMap<Scope, Integer> counts() {
+  SortedMap<Scope, Integer> recordCountsByScope() {
     SortedMap<Scope, Integer> counts = new TreeMap<>();
     stores().forEach(table -> counts.put(table.scope(), table.size()));
     return Collections.unmodifiableSortedMap(counts);
   }
 
   int count(Kind kind) {
-    return byName(kind).values().stream().mapToInt(ScopeRecordStore::size).sum();
+    return storesOfKind(kind).values().stream().mapToInt(ScopeRecordStore::size).sum();
   }
 
   /** Returns the sum of the hashes of all records. */
@@ -130,7 +130,7 @@ final class RecordsByScope {
   }
 
   @SuppressWarnings("NullAway") // The constructor creates a map for every kind.
-  private Map<String, ScopeRecordStore> byName(Kind kind) {
+  private Map<String, ScopeRecordStore> storesOfKind(Kind kind) {
     return byKind.get(kind);
   }
 }

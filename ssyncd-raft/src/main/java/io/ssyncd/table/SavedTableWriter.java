@@ -51,8 +51,8 @@ public final class SavedTableWriter {
             table.index(),
             table.epoch(),
             savedAtMs,
-            count(table, Kind::isProxy),
-            count(table, kind -> !kind.isProxy()),
+            countBuiltInRecords(table, Kind::isProxy),
+            countBuiltInRecords(table, kind -> !kind.isProxy()),
             table.digest(),
             countOtherKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
@@ -70,7 +70,7 @@ public final class SavedTableWriter {
    * Counts the Pound sessions and xt_recent entries whose kind matches {@code selected}. Records of
    * other kinds are never counted.
    */
-  private static long count(TableCopy table, Predicate<Kind> selected) {
+  private static long countBuiltInRecords(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && selected.test(kind))
         .mapToLong(table::count)

@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  *       after the backup was saved, and ends the epoch.
  *   <li>A purge step deletes its records in any epoch and is not deduplicated.
  *   <li>A mark entry saves the current digest as a checkpoint. The last {@value
- *       TableState#MAX_MARKS} checkpoints are kept.
+ *       TableState#MAX_DIGEST_CHECKPOINTS} checkpoints are kept.
  *   <li>A malformed entry is counted, logged and skipped. An entry from a newer release throws
  *       {@link io.ssyncd.log.UnsupportedEntryException}, which halts the member.
  * </ul>
@@ -219,7 +219,7 @@ public final class SessionTable implements TableView, StateMachine {
    * replicated state at a log index at which the members compare their state.
    */
   public List<TableMark> marks() {
-    return withReadLock(s -> List.copyOf(s.marks));
+    return withReadLock(s -> List.copyOf(s.digestCheckpoints));
   }
 
   /**
@@ -227,7 +227,7 @@ public final class SessionTable implements TableView, StateMachine {
    * if that checkpoint was loaded from a snapshot.
    */
   public Optional<MarkedScopes> marked() {
-    return withReadLock(s -> Optional.ofNullable(s.lastMarkScopes));
+    return withReadLock(s -> Optional.ofNullable(s.lastCheckpointSummary));
   }
 
   /** Returns the backup restore that is in progress or was interrupted, if any. */
@@ -321,7 +321,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public SortedMap<Scope, Integer> counts() {
-    return withReadLock(s -> s.scopes.counts());
+    return withReadLock(s -> s.scopes.recordCountsByScope());
   }
 
   @Override

@@ -40,7 +40,7 @@ final class SnapshotFormat {
    * The snapshot version that is written once the log has used an optional format, such as an
    * additional record kind or state machine.
    */
-  static final int VERSION_WITH_FORMS = 3;
+  static final int VERSION_WITH_OPTIONAL_FORMATS = 3;
 
   /** The size of the I/O buffer for reading and writing snapshots. */
   static final int BUFFER_BYTES = 64 * 1024;

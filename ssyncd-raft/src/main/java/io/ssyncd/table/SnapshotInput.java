@@ -101,14 +101,14 @@ final class SnapshotInput {
 
   /** Creates an exception whose message gives the problem and the current byte offset. */
   IOException corruptionError(String description) {
-    return new UnusableSnapshotException(message(description), null);
+    return new UnusableSnapshotException(formatErrorMessage(description), null);
   }
 
   IOException corruptionError(String description, Exception cause) {
-    return new UnusableSnapshotException(message(description), cause);
+    return new UnusableSnapshotException(formatErrorMessage(description), cause);
   }
 
-  private String message(String description) {
+  private String formatErrorMessage(String description) {
     return "unusable snapshot: " + description + " (before byte " + offset + ")";
   }
 

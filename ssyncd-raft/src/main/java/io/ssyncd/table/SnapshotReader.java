@@ -54,14 +54,14 @@ final class SnapshotReader {
       throw from.corruptionError("the data is not a snapshot of ssyncd's replicated state");
     }
     int version = from.readU16("version");
-    if (version < 1 || version > SnapshotFormat.VERSION_WITH_FORMS) {
+    if (version < 1 || version > SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS) {
       throw from.corruptionError(
           "the snapshot has format version "
               + version
               + ", but this release reads versions up to "
-              + SnapshotFormat.VERSION_WITH_FORMS);
+              + SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS);
     }
-    boolean forms = version == SnapshotFormat.VERSION_WITH_FORMS;
+    boolean forms = version == SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS;
     if (forms) {
       readFormatCodes();
     }
@@ -74,7 +74,7 @@ final class SnapshotReader {
     readFeeds("started feeds", state.startedFeeds);
     readFeeds("stopped feeds", state.stoppedFeeds);
     readRequests();
-    readMarks();
+    readDigestCheckpoints();
     if (version > 1) {
       readStagedRestore();
     }
@@ -94,35 +94,37 @@ final class SnapshotReader {
   private void readFormatCodes() throws IOException {
     int count = from.readU8("number of forms");
     for (int i = 0; i < count; i++) {
-      int form = from.readU8("form");
-      if (form < EntryCodec.FIRST_SERVICE ? !Kind.isCode(form) : !hasStateMachine(form)) {
+      int formatCode = from.readU8("form");
+      if (formatCode < EntryCodec.FIRST_SERVICE
+          ? !Kind.isCode(formatCode)
+          : !hasStateMachine(formatCode)) {
         throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"
                 + " contains the unknown "
-                + (form < EntryCodec.FIRST_SERVICE ? "record kind " : "state machine ")
-                + form);
+                + (formatCode < EntryCodec.FIRST_SERVICE ? "record kind " : "state machine ")
+                + formatCode);
       }
-      state.forms.add(form);
+      state.forms.add(formatCode);
     }
   }
 
-  private boolean hasStateMachine(int form) {
-    return state.services.containsKey(form);
+  private boolean hasStateMachine(int formatCode) {
+    return state.services.containsKey(formatCode);
   }
 
   private void readStateMachines() throws IOException {
     int count = from.readU8("number of state machines");
     for (int i = 0; i < count; i++) {
-      int form = from.readU8("state machine");
-      if (!state.forms.contains(form) || !hasStateMachine(form)) {
+      int formatCode = from.readU8("state machine");
+      if (!state.forms.contains(formatCode) || !hasStateMachine(formatCode)) {
         throw from.corruptionError(
-            "state machine " + form + " is not declared in the snapshot's header");
+            "state machine " + formatCode + " is not declared in the snapshot's header");
       }
-      ChunkedInput chunks = new ChunkedInput(from, "saved data of state machine " + form);
-      state.requireStateMachine(form).readSnapshot(chunks);
+      ChunkedInput chunks = new ChunkedInput(from, "saved data of state machine " + formatCode);
+      state.requireStateMachine(formatCode).readSnapshot(chunks);
       if (chunks.read() >= 0) {
         throw from.corruptionError(
-            "state machine " + form + " did not read all of its saved state");
+            "state machine " + formatCode + " did not read all of its saved state");
       }
     }
   }
@@ -158,13 +160,13 @@ final class SnapshotReader {
     }
   }
 
-  private void readMarks() throws IOException {
-    int count = readBoundedCount("number of marks", TableState.MAX_MARKS);
+  private void readDigestCheckpoints() throws IOException {
+    int count = readBoundedCount("number of marks", TableState.MAX_DIGEST_CHECKPOINTS);
     for (int i = 0; i < count; i++) {
       UUID request = from.readUuid("mark");
       long index = from.readLong("index of a mark");
       String digest = TableDigest.toHex(from.readLong("digest of a mark"));
-      state.marks.addLast(new TableMark(request, index, digest));
+      state.digestCheckpoints.addLast(new TableMark(request, index, digest));
     }
   }
 

@@ -32,7 +32,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private final DataOutputStream to = new DataOutputStream(headerBuffer);
   private final byte[] headerBytes;
   private final List<List<PackedRecordList>> records = new ArrayList<>();
-  private final boolean hasForms;
+  private final boolean hasOptionalFormats;
   private final SortedMap<Integer, StateMachine.Snapshot> services = new TreeMap<>();
   private final long digest;
 
@@ -44,7 +44,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   SnapshotWriter(TableState state) throws IOException {
     captureHeaderAndRecords(state);
     headerBytes = headerBuffer.toByteArray();
-    hasForms = !state.forms.isEmpty();
+    hasOptionalFormats = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
       services.put(form, state.requireStateMachine(form).takeSnapshot());
     }
@@ -64,7 +64,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
         write(scope, out);
       }
     }
-    if (hasForms) {
+    if (hasOptionalFormats) {
       writeStateMachines(out);
     }
     out.writeLong(digest);
@@ -76,7 +76,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private void captureHeaderAndRecords(TableState state) throws IOException {
     to.writeLong(SnapshotFormat.MAGIC);
     boolean forms = !state.forms.isEmpty();
-    to.writeShort(forms ? SnapshotFormat.VERSION_WITH_FORMS : SnapshotFormat.VERSION);
+    to.writeShort(forms ? SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS : SnapshotFormat.VERSION);
     if (forms) {
       to.writeByte(state.forms.size());
       for (int form : state.forms) {
@@ -93,8 +93,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
     writeFeeds(state.startedFeeds);
     writeFeeds(state.stoppedFeeds);
-    writeRequests(state.requests.all());
-    writeMarks(state.marks);
+    writeRequests(state.requests.unmodifiableView());
+    writeDigestCheckpoints(state.digestCheckpoints);
     writeStagedRestore(state.restoring);
     records.add(state.scopes.records());
   }
@@ -126,7 +126,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeMarks(Collection<TableMark> marks) throws IOException {
+  private void writeDigestCheckpoints(Collection<TableMark> marks) throws IOException {
     to.writeInt(marks.size());
     for (TableMark mark : marks) {
       writeUuid(mark.request());

@@ -34,7 +34,7 @@ final class StagedRestore {
     return scopes.stores().mapToLong(ScopeRecordStore::size).sum();
   }
 
-  Outcome add(Entry.RestoreStep.Part part) {
+  Outcome addPart(Entry.RestoreStep.Part part) {
     if (part.number() <= parts) {
       return Outcome.DUPLICATE;
     }

@@ -57,14 +57,14 @@ public final class TableDigest {
     int at = offset;
     int end = offset + length;
     for (; at + 8 <= end; at += 8) {
-      h = step(h, (long) WORD.get(bytes, at));
+      h = absorbWord(h, (long) WORD.get(bytes, at));
     }
     if (at < end) {
       long rest = 0;
       for (int shift = 0; at < end; at++, shift += 8) {
         rest |= (bytes[at] & 0xFFL) << shift;
       }
-      h = step(h, rest);
+      h = absorbWord(h, rest);
     }
     return mix(h);
   }
@@ -77,7 +77,7 @@ public final class TableDigest {
     return HexFormat.of().toHexDigits(digest);
   }
 
-  private static long step(long h, long word) {
+  private static long absorbWord(long h, long word) {
     long next = Long.rotateLeft(h ^ (word * A), 29) * B;
     return next ^ (next >>> 32);
   }

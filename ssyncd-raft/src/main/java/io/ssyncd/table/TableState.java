@@ -26,7 +26,7 @@ final class TableState {
    * The maximum number of digest checkpoints that are kept. A checkpoint is the checksum of the
    * replicated state at a log index at which the members compare their state.
    */
-  static final int MAX_MARKS = 16;
+  static final int MAX_DIGEST_CHECKPOINTS = 16;
 
   long appliedIndex;
   long epoch;
@@ -35,13 +35,13 @@ final class TableState {
   final SortedSet<Feed> startedFeeds = new TreeSet<>();
   final SortedSet<Feed> stoppedFeeds = new TreeSet<>();
   final AppliedRequests requests = new AppliedRequests();
-  final Deque<TableMark> marks = new ArrayDeque<>();
+  final Deque<TableMark> digestCheckpoints = new ArrayDeque<>();
 
   /**
    * The digest of each farm, table and map at the newest checkpoint that this member applied
    * itself. Null after loading a snapshot.
    */
-  @Nullable MarkedScopes lastMarkScopes;
+  @Nullable MarkedScopes lastCheckpointSummary;
 
   RecordsByScope scopes = new RecordsByScope();
 
@@ -131,7 +131,7 @@ final class TableState {
       return Outcome.STALE_EPOCH;
     }
     if (step instanceof Entry.RestoreStep.Part part) {
-      return staged.add(part);
+      return staged.addPart(part);
     }
     if (step instanceof Entry.RestoreStep.End end) {
       if (!staged.isComplete(end)) {
@@ -182,11 +182,11 @@ final class TableState {
   }
 
   private void saveDigestCheckpoint(UUID request, long index) {
-    if (marks.size() == MAX_MARKS) {
-      marks.removeFirst();
+    if (digestCheckpoints.size() == MAX_DIGEST_CHECKPOINTS) {
+      digestCheckpoints.removeFirst();
     }
-    marks.addLast(new TableMark(request, index, TableDigest.toHex(digest())));
-    lastMarkScopes = new MarkedScopes(index, scopes.summarizeScopes());
+    digestCheckpoints.addLast(new TableMark(request, index, TableDigest.toHex(digest())));
+    lastCheckpointSummary = new MarkedScopes(index, scopes.summarizeScopes());
   }
 
   /**

@@ -50,11 +50,11 @@ class BatchBuilderTest {
   @Test
   void rejectsScopesBeyondTheBatchLimit() throws Exception {
     BatchBuilder builder = new BatchBuilder();
-    int taken = 0;
-    while (builder.add(new Mutation.ClearScope(Scope.table("T" + taken)))) {
-      taken++;
+    int addedCount = 0;
+    while (builder.add(new Mutation.ClearScope(Scope.table("T" + addedCount)))) {
+      addedCount++;
     }
-    assertThat(taken).isEqualTo(EntryCodec.MAX_SCOPES);
+    assertThat(addedCount).isEqualTo(EntryCodec.MAX_SCOPES);
     assertThat(EntryCodec.decode(builder.encode("lb1", 1, 1))).isInstanceOf(Entry.Batch.class);
   }
 

@@ -23,7 +23,7 @@ public final class CapturedLog extends AppenderBase<ILoggingEvent> implements Au
   }
 
   /** Starts capturing the messages that the given class logs. */
-  public static CapturedLog of(Class<?> source) {
+  public static CapturedLog startCapturing(Class<?> source) {
     CapturedLog captured = new CapturedLog((Logger) LoggerFactory.getLogger(source));
     captured.start();
     captured.logger.setLevel(Level.INFO);

@@ -30,7 +30,7 @@ class EntryCodecTest {
   private static final UUID REQUEST = new UUID(0x0123_4567_89AB_CDEFL, -1);
 
   static List<Entry> samples() {
-    RandomRecords drawn = RandomRecords.spread();
+    RandomRecords randomRecords = RandomRecords.withDistinctKeys();
     return List.of(
         new Entry.Open("lb1", REQUEST),
         new Entry.Open("ü".repeat(127), REQUEST),
@@ -59,7 +59,7 @@ class EntryCodecTest {
             new Mutation.Delete(http(3, "abc").key()),
             new Mutation.Delete(recent(1).key()),
             new Mutation.ClearScope(Scope.table("T2"))),
-        batch(new Mutation.Put(drawn.record(Scope.farm("f2")))),
+        batch(new Mutation.Put(randomRecords.record(Scope.farm("f2")))),
         batch(new Mutation.Put(recent(12))));
   }
 
@@ -98,22 +98,24 @@ class EntryCodecTest {
 
   @Test
   void randomBatchesSurviveRoundTrip() throws Exception {
-    RandomRecords drawn = RandomRecords.spread();
+    RandomRecords randomRecords = RandomRecords.withDistinctKeys();
     for (int round = 0; round < 200; round++) {
       BatchBuilder builder = new BatchBuilder();
       List<Mutation> taken = new ArrayList<>();
-      int wanted = drawn.below(2) == 0 ? EntryCodec.MAX_MUTATIONS : drawn.below(20);
-      Mutation next = drawn.mutation();
+      int wanted =
+          randomRecords.nextInt(2) == 0 ? EntryCodec.MAX_MUTATIONS : randomRecords.nextInt(20);
+      Mutation next = randomRecords.mutation();
       while (taken.size() < wanted && builder.add(next)) {
         taken.add(next);
-        next = drawn.mutation();
+        next = randomRecords.mutation();
       }
-      byte[] bytes = builder.encode("lb" + round, drawn.any(), drawn.any());
+      byte[] bytes =
+          builder.encode("lb" + round, randomRecords.nextLong(), randomRecords.nextLong());
       assertThat(bytes.length)
           .isLessThanOrEqualTo(Math.min(EntryCodec.MAX_ENTRY_BYTES, builder.size()));
       Entry.Batch batch = (Entry.Batch) EntryCodec.decode(bytes);
-      assertThat(batch.mutations()).as("%s", drawn).isEqualTo(taken);
-      assertThat(EntryCodec.encode(batch)).as("%s", drawn).isEqualTo(bytes);
+      assertThat(batch.mutations()).as("%s", randomRecords).isEqualTo(taken);
+      assertThat(EntryCodec.encode(batch)).as("%s", randomRecords).isEqualTo(bytes);
     }
   }
 
@@ -143,23 +145,23 @@ class EntryCodecTest {
   @ParameterizedTest
   @MethodSource("samples")
   void flippedBitDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
-    flipEach(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
+    corruptEachByteAndDecode(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
   }
 
   @Tag("share-3")
   @ParameterizedTest
   @MethodSource("samples")
   void corruptedByteDecodesOrThrowsMalformedOrUnsupported(Entry entry) {
-    flipEach(entry, IntStream.range(1, 256));
+    corruptEachByteAndDecode(entry, IntStream.range(1, 256));
   }
 
-  private static void flipEach(Entry entry, IntStream flips) {
+  private static void corruptEachByteAndDecode(Entry entry, IntStream flips) {
     byte[] bytes = EntryCodec.encode(entry);
     for (int flip : flips.toArray()) {
       for (int at = 0; at < bytes.length; at++) {
         byte[] flipped = bytes.clone();
         flipped[at] ^= (byte) flip;
-        decodeOrRefuse(flipped);
+        assertDecodesOrFailsCleanly(flipped);
       }
     }
   }
@@ -172,27 +174,27 @@ class EntryCodecTest {
       byte[] flipped = bytes.clone();
       flipped[at] = (byte) 0xFF;
       // Measure the second decode, because the first also allocates memory for class loading.
-      decodeOrRefuse(flipped);
+      assertDecodesOrFailsCleanly(flipped);
       long before = ThreadAllocations.bytes();
-      decodeOrRefuse(flipped);
+      assertDecodesOrFailsCleanly(flipped);
       assertThat(ThreadAllocations.bytes() - before).isLessThan(64 * 1024);
     }
   }
 
   @Test
   void randomBytesDecodeOrFailWithCodecException() {
-    RandomRecords drawn = RandomRecords.spread();
+    RandomRecords randomRecords = RandomRecords.withDistinctKeys();
     for (int i = 0; i < 50_000; i++) {
-      byte[] noise = drawn.bytes(drawn.below(100)).toArray();
-      if (noise.length > 2 && drawn.below(4) > 0) {
+      byte[] noise = randomRecords.bytes(randomRecords.nextInt(100)).toArray();
+      if (noise.length > 2 && randomRecords.nextInt(4) > 0) {
         noise[0] = EntryCodec.VERSION;
-        noise[1] = (byte) (1 + drawn.below(5));
+        noise[1] = (byte) (1 + randomRecords.nextInt(5));
       }
-      decodeOrRefuse(noise);
+      assertDecodesOrFailsCleanly(noise);
     }
   }
 
-  private static void decodeOrRefuse(byte[] bytes) {
+  private static void assertDecodesOrFailsCleanly(byte[] bytes) {
     try {
       Entry read = EntryCodec.decode(bytes);
       // Any entry that decodes successfully must survive an encode and decode round trip.

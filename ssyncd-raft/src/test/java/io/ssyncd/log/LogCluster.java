@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 public final class LogCluster implements AutoCloseable {
   public static final Duration TIMEOUT = Duration.ofSeconds(45);
 
-  private final LoopbackNetwork network = LoopbackNetwork.unused();
+  private final LoopbackNetwork network = LoopbackNetwork.findUnused();
   private final Path directory;
   private final Function<LogConfig, ReplicatedLog> factory;
   private final Consumer<ReplicatedLog> killer;
@@ -207,7 +207,10 @@ public final class LogCluster implements AutoCloseable {
     await()
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(10))
-        .until(() -> all().stream().map(node -> node.machine().all()).distinct().count() == 1);
+        .until(
+            () ->
+                all().stream().map(node -> node.machine().appliedEntries()).distinct().count()
+                    == 1);
   }
 
   @Override

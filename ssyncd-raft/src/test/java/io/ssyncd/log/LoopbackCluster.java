@@ -23,13 +23,13 @@ public final class LoopbackCluster implements AutoCloseable {
   private final SortedMap<String, LogConfig.MemberAddress> addresses = new TreeMap<>();
   private final List<byte[]> entries = new ArrayList<>();
   private final Map<String, LoopbackLog> open = new HashMap<>();
-  private final Map<String, byte[]> notices = new HashMap<>();
+  private final Map<String, byte[]> statusMessages = new HashMap<>();
   private final Set<String> cut = new HashSet<>();
   private final Map<String, List<Runnable>> held = new HashMap<>();
-  private final Map<String, Integer> unanswered = new HashMap<>();
-  private final Map<String, Integer> lost = new HashMap<>();
+  private final Map<String, Integer> responsesToDrop = new HashMap<>();
+  private final Map<String, Integer> proposalsToLose = new HashMap<>();
   private final Map<String, Integer> falseAcknowledgements = new HashMap<>();
-  private final Map<String, Integer> garbled = new HashMap<>();
+  private final Map<String, Integer> entriesToCorrupt = new HashMap<>();
   private final Map<String, ClockOffset> clocks = new HashMap<>();
   private final List<String> transfers = new ArrayList<>();
   private @Nullable String leader;
@@ -87,7 +87,7 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   /** Disconnects the named member from all other members. */
-  public synchronized void cut(String name) {
+  public synchronized void isolate(String name) {
     cut.add(name);
   }
 
@@ -101,13 +101,13 @@ public final class LoopbackCluster implements AutoCloseable {
     deliver();
   }
 
-  /** Queues the member's future proposals until {@link #release} is called. */
-  public synchronized void hold(String name) {
+  /** Queues the member's future proposals until {@link #releaseProposals} is called. */
+  public synchronized void holdProposals(String name) {
     held.putIfAbsent(name, new ArrayList<>());
   }
 
   /** Commits the member's queued proposals, even if the leader has changed since they were made. */
-  public synchronized void release(String name) {
+  public synchronized void releaseProposals(String name) {
     List<Runnable> waiting = held.remove(name);
     if (waiting != null) {
       waiting.forEach(Runnable::run);
@@ -123,12 +123,12 @@ public final class LoopbackCluster implements AutoCloseable {
    * were lost.
    */
   public synchronized void dropResponses(String name, int count) {
-    unanswered.put(name, count);
+    responsesToDrop.put(name, count);
   }
 
   /** Fails the member's next {@code count} proposals without committing them. */
   public synchronized void loseProposals(String name, int count) {
-    lost.put(name, count);
+    proposalsToLose.put(name, count);
   }
 
   /**
@@ -144,7 +144,7 @@ public final class LoopbackCluster implements AutoCloseable {
    * bad disk or a bug would.
    */
   public synchronized void corruptEntries(String name, int count) {
-    garbled.put(name, count);
+    entriesToCorrupt.put(name, count);
   }
 
   /** Sets whether all leadership transfer requests fail. */
@@ -176,7 +176,7 @@ public final class LoopbackCluster implements AutoCloseable {
   public synchronized void crash(String name) {
     LoopbackLog gone = open.remove(name);
     if (gone != null) {
-      gone.end();
+      gone.stop();
     }
     if (name.equals(leader)) {
       depose();
@@ -228,14 +228,14 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   synchronized byte[] entry(String of, long index) {
-    return take(garbled, of) ? new byte[1] : entries.get((int) index - 1);
+    return decrementIfPositive(entriesToCorrupt, of) ? new byte[1] : entries.get((int) index - 1);
   }
 
   synchronized long size() {
     return entries.size();
   }
 
-  synchronized boolean quorum(String of) {
+  synchronized boolean hasQuorum(String of) {
     long reachable = open.keySet().stream().filter(name -> !cut.contains(name)).count();
     return !cut.contains(of)
         && reachable * 2 > addresses.size()
@@ -244,41 +244,41 @@ public final class LoopbackCluster implements AutoCloseable {
   }
 
   synchronized CompletableFuture<Committed> propose(LoopbackLog log, byte[] entry) {
-    CompletableFuture<Committed> answer = new CompletableFuture<>();
+    CompletableFuture<Committed> response = new CompletableFuture<>();
     List<Runnable> waiting = held.get(log.name());
     if (waiting != null) {
-      waiting.add(() -> commit(log, entry, answer));
-    } else if (!quorum(log.name())) {
-      answer.completeExceptionally(new LogUnavailableException("no majority"));
-    } else if (take(lost, log.name())) {
-      answer.completeExceptionally(new LogUnavailableException("lost, and not committed"));
-    } else if (take(falseAcknowledgements, log.name())) {
-      answer.complete(new Committed(entries.size(), Outcome.APPLIED));
-    } else if (take(unanswered, log.name())) {
+      waiting.add(() -> commit(log, entry, response));
+    } else if (!hasQuorum(log.name())) {
+      response.completeExceptionally(new LogUnavailableException("no majority"));
+    } else if (decrementIfPositive(proposalsToLose, log.name())) {
+      response.completeExceptionally(new LogUnavailableException("lost, and not committed"));
+    } else if (decrementIfPositive(falseAcknowledgements, log.name())) {
+      response.complete(new Committed(entries.size(), Outcome.APPLIED));
+    } else if (decrementIfPositive(responsesToDrop, log.name())) {
       commit(log, entry, new CompletableFuture<>());
-      answer.completeExceptionally(new LogUnavailableException("the answer was lost"));
+      response.completeExceptionally(new LogUnavailableException("the answer was lost"));
     } else {
-      commit(log, entry, answer);
+      commit(log, entry, response);
     }
-    return answer;
+    return response;
   }
 
-  private static boolean take(Map<String, Integer> counts, String name) {
+  private static boolean decrementIfPositive(Map<String, Integer> counts, String name) {
     int left = counts.getOrDefault(name, 0);
     counts.put(name, Math.max(0, left - 1));
     return left > 0;
   }
 
   private synchronized void commit(
-      LoopbackLog log, byte[] entry, CompletableFuture<Committed> answer) {
+      LoopbackLog log, byte[] entry, CompletableFuture<Committed> response) {
     entries.add(entry);
-    log.await(entries.size(), answer);
+    log.completeWhenApplied(entries.size(), response);
     deliver();
   }
 
-  synchronized CompletableFuture<Void> transfer(String asker, String to) {
+  synchronized CompletableFuture<Void> transfer(String requester, String to) {
     transfers.add(to);
-    if (refuseTransfers || cut.contains(to) || cut.contains(asker) || !open.containsKey(to)) {
+    if (refuseTransfers || cut.contains(to) || cut.contains(requester) || !open.containsKey(to)) {
       return CompletableFuture.failedFuture(new LogUnavailableException(to + " does not answer"));
     }
     if (!to.equals(leader)) {
@@ -287,8 +287,8 @@ public final class LoopbackCluster implements AutoCloseable {
     return CompletableFuture.completedFuture(null);
   }
 
-  synchronized CompletableFuture<Void> change(String asker, Runnable change) {
-    if (!quorum(asker)) {
+  synchronized CompletableFuture<Void> changeMembership(String requester, Runnable change) {
+    if (!hasQuorum(requester)) {
       return CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
     }
     try {
@@ -324,21 +324,24 @@ public final class LoopbackCluster implements AutoCloseable {
    * Returns the log of {@code member}, or null if that member is stopped or either member is
    * isolated.
    */
-  synchronized @Nullable LoopbackLog reachableLog(String asker, String member) {
-    return cut.contains(asker) || cut.contains(member) ? null : open.get(member);
+  synchronized @Nullable LoopbackLog reachableLog(String requester, String member) {
+    return cut.contains(requester) || cut.contains(member) ? null : open.get(member);
   }
 
-  synchronized void publish(String name, byte[] notice) {
-    notices.put(name, notice.clone());
+  synchronized void publish(String name, byte[] statusMessage) {
+    statusMessages.put(name, statusMessage.clone());
   }
 
-  synchronized List<LogMember> members(LoopbackLog asker, Role own) {
+  synchronized List<LogMember> members(LoopbackLog requester, Role own) {
     List<LogMember> members = new ArrayList<>();
     addresses.forEach(
         (name, address) -> {
-          boolean self = name.equals(asker.name());
+          boolean self = name.equals(requester.name());
           boolean reachable =
-              self || open.containsKey(name) && !cut.contains(name) && !cut.contains(asker.name());
+              self
+                  || open.containsKey(name)
+                      && !cut.contains(name)
+                      && !cut.contains(requester.name());
           members.add(
               new LogMember(
                   name,
@@ -348,7 +351,7 @@ public final class LoopbackCluster implements AutoCloseable {
                   self ? own : name.equals(leader) ? Role.LEADER : Role.FOLLOWER,
                   reachable,
                   self ? ClockOffset.NONE : clocks.getOrDefault(name, ClockOffset.NONE),
-                  notices.get(name)));
+                  statusMessages.get(name)));
         });
     return members;
   }

@@ -28,23 +28,23 @@ public final class LoopbackLog implements ReplicatedLog {
   private volatile @Nullable String leader;
   private volatile long term;
   private volatile long applied;
-  private volatile boolean ended;
+  private volatile boolean stopped;
 
   /** Test hook that receives each status just before {@code status()} returns it. */
   public volatile Consumer<LogStatus> onStatus = status -> {};
 
   private volatile @Nullable Questions questions;
-  private boolean heard;
+  private boolean hasSeenLeaderChange;
   private volatile Comparator<LogMember> successorOrder = Comparator.comparing(LogMember::name);
 
   LoopbackLog(LoopbackCluster cluster, String name) {
     this.cluster = cluster;
     this.name = name;
-    this.applier = thread("loopback-apply-" + name);
-    this.announcer = thread("loopback-events-" + name);
+    this.applier = newDaemonExecutor("loopback-apply-" + name);
+    this.announcer = newDaemonExecutor("loopback-events-" + name);
   }
 
-  private static ExecutorService thread(String name) {
+  private static ExecutorService newDaemonExecutor(String name) {
     return Executors.newSingleThreadExecutor(
         task -> {
           Thread made = new Thread(task, name);
@@ -63,17 +63,18 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   @Override
-  public void start(StateMachine to, LogListener hears) {
+  public void start(StateMachine to, LogListener logListener) {
     machine = to;
-    listener = hears;
+    listener = logListener;
     cluster.join(this);
   }
 
   void onLeaderChanged(@Nullable String newLeader, long newTerm) {
     Role next =
         name.equals(newLeader) ? Role.LEADER : newLeader == null ? Role.CANDIDATE : Role.FOLLOWER;
-    boolean roleChanged = !heard || next != role || next == Role.LEADER && newTerm != term;
-    heard = true;
+    boolean roleChanged =
+        !hasSeenLeaderChange || next != role || next == Role.LEADER && newTerm != term;
+    hasSeenLeaderChange = true;
     role = next;
     leader = newLeader;
     term = newTerm;
@@ -94,8 +95,8 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   @Override
-  public void preferHeirs(Comparator<LogMember> newMerit) {
-    successorOrder = newMerit;
+  public void preferHeirs(Comparator<LogMember> order) {
+    successorOrder = order;
   }
 
   /**
@@ -106,7 +107,7 @@ public final class LoopbackLog implements ReplicatedLog {
     return successorOrder;
   }
 
-  void await(long index, CompletableFuture<Committed> answer) {
+  void completeWhenApplied(long index, CompletableFuture<Committed> answer) {
     synchronized (awaited) {
       awaited.put(index, answer);
     }
@@ -116,7 +117,7 @@ public final class LoopbackLog implements ReplicatedLog {
     run(
         applier,
         () -> {
-          while (applied < upTo && !ended) {
+          while (applied < upTo && !stopped) {
             long index = applied + 1;
             Outcome outcome = machine.apply(index, cluster.entry(name, index));
             applied = index;
@@ -135,7 +136,7 @@ public final class LoopbackLog implements ReplicatedLog {
     try {
       on.execute(task);
     } catch (RejectedExecutionException e) {
-      if (!ended) {
+      if (!stopped) {
         throw e;
       }
     }
@@ -146,14 +147,14 @@ public final class LoopbackLog implements ReplicatedLog {
     if (entry.length > maxEntryBytes()) {
       throw new IllegalArgumentException("an entry of " + entry.length + " bytes");
     }
-    return ended
+    return stopped
         ? CompletableFuture.failedFuture(new LogUnavailableException("closed"))
         : cluster.propose(this, entry);
   }
 
   @Override
   public CompletableFuture<Long> barrier() {
-    if (ended || !cluster.quorum(name)) {
+    if (stopped || !cluster.hasQuorum(name)) {
       return CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
     }
     CompletableFuture<Long> done = new CompletableFuture<>();
@@ -188,12 +189,12 @@ public final class LoopbackLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Void> addMember(String member, LogConfig.MemberAddress address) {
-    return cluster.change(name, () -> cluster.add(member, address));
+    return cluster.changeMembership(name, () -> cluster.add(member, address));
   }
 
   @Override
   public CompletableFuture<Void> removeMember(String member, boolean force) {
-    return cluster.change(name, () -> cluster.remove(member));
+    return cluster.changeMembership(name, () -> cluster.remove(member));
   }
 
   /** Returns a cursor that reads at most two entries per slice. */
@@ -224,7 +225,7 @@ public final class LoopbackLog implements ReplicatedLog {
 
   @Override
   public LogStatus status() {
-    boolean quorum = !ended && cluster.quorum(name);
+    boolean quorum = !stopped && cluster.hasQuorum(name);
     long committed = quorum ? Math.max(applied, cluster.size()) : applied;
     LogStatus status = new LogStatus(role, leader, term, committed, applied, quorum);
     onStatus.accept(status);
@@ -238,7 +239,7 @@ public final class LoopbackLog implements ReplicatedLog {
 
   @Override
   public void publish(byte[] notice) {
-    if (!ended) {
+    if (!stopped) {
       cluster.publish(name, notice);
     }
   }
@@ -254,7 +255,7 @@ public final class LoopbackLog implements ReplicatedLog {
     }
     LoopbackLog other = cluster.reachableLog(name, member);
     Questions by = other == null ? null : other.questions;
-    if (ended || by == null) {
+    if (stopped || by == null) {
       return CompletableFuture.failedFuture(new LogUnavailableException(member + " is away"));
     }
     CompletableFuture<byte[]> answer;
@@ -277,11 +278,11 @@ public final class LoopbackLog implements ReplicatedLog {
   @Override
   public void close() {
     cluster.leave(this);
-    end();
+    stop();
   }
 
-  void end() {
-    ended = true;
+  void stop() {
+    stopped = true;
     role = Role.INACTIVE;
     applier.shutdown();
     announcer.shutdown();

@@ -24,7 +24,7 @@ public final class LoopbackNetwork {
   }
 
   /** Picks a random loopback range whose first address has the test port free. */
-  public static LoopbackNetwork unused() {
+  public static LoopbackNetwork findUnused() {
     ThreadLocalRandom random = ThreadLocalRandom.current();
     for (int i = 0; i < TRIES; i++) {
       String prefix = "127." + random.nextInt(1, 255) + "." + random.nextInt(256) + ".";

@@ -30,12 +30,12 @@ public abstract class MembersContract {
     return new LogCluster(directory, members, this::create, this::kill);
   }
 
-  private static void add(Node asked, LogConfig newcomer) throws Exception {
-    asked.log().addMember(newcomer.member(), newcomer.self()).get(15, TimeUnit.SECONDS);
+  private static void add(Node contactedMember, LogConfig newcomer) throws Exception {
+    contactedMember.log().addMember(newcomer.member(), newcomer.self()).get(15, TimeUnit.SECONDS);
   }
 
-  private static void remove(Node asked, String name) throws Exception {
-    asked.log().removeMember(name, false).get(15, TimeUnit.SECONDS);
+  private static void remove(Node contactedMember, String name) throws Exception {
+    contactedMember.log().removeMember(name, false).get(15, TimeUnit.SECONDS);
   }
 
   private static List<String> voters(Node node) {
@@ -111,21 +111,21 @@ public abstract class MembersContract {
       cluster.leader().propose("one");
       final long term = cluster.leader().log().status().term();
       LogConfig newcomer = cluster.newMemberConfig("m4", "m1", "m2", "m3");
-      Node stranger = cluster.start(newcomer);
-      await().atMost(LogCluster.TIMEOUT).until(() -> stranger.log().outside() != null);
-      assertThat(stranger.log().outside())
+      Node nonMember = cluster.start(newcomer);
+      await().atMost(LogCluster.TIMEOUT).until(() -> nonMember.log().outside() != null);
+      assertThat(nonMember.log().outside())
           .contains("ssyncdctl member add m4 " + newcomer.self().text());
-      assertThat(stranger.log().status().quorum()).isFalse();
-      assertThatThrownBy(() -> add(stranger, newcomer))
+      assertThat(nonMember.log().status().quorum()).isFalse();
+      assertThatThrownBy(() -> add(nonMember, newcomer))
           .hasCauseInstanceOf(LogUnavailableException.class);
       proposeMany(cluster, "more ", 20);
-      assertThat(stranger.machine().size()).isZero();
+      assertThat(nonMember.machine().size()).isZero();
       assertThat(cluster.leader().log().status().term()).isEqualTo(term);
 
       add(cluster.leader(), newcomer);
       awaitVoters(cluster, "m1", "m2", "m3", "m4");
       cluster.awaitConvergence();
-      assertThat(stranger.log().outside()).isNull();
+      assertThat(nonMember.log().outside()).isNull();
     }
   }
 
@@ -138,8 +138,8 @@ public abstract class MembersContract {
       remove(cluster.followers().get(0), dead);
       proposeMany(cluster, "with two ", 20);
       cluster.wipe(dead);
-      Node asked = cluster.leader();
-      asked.log().addMember(dead, cluster.config(dead).self()).get(15, TimeUnit.SECONDS);
+      Node contactedMember = cluster.leader();
+      contactedMember.log().addMember(dead, cluster.config(dead).self()).get(15, TimeUnit.SECONDS);
       Node back = cluster.start(dead);
       cluster.awaitConvergence();
       assertThat(back.machine().size()).isEqualTo(40);
@@ -210,21 +210,25 @@ public abstract class MembersContract {
   @Test
   void rejectsInvalidMembershipChangesWithReason() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
-      Node asked = cluster.followers().get(0);
-      assertThatThrownBy(() -> remove(asked, "nobody"))
+      Node contactedMember = cluster.followers().get(0);
+      assertThatThrownBy(() -> remove(contactedMember, "nobody"))
           .hasCauseInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("nobody")
           .hasMessageContaining("m1");
       assertThatThrownBy(
               () ->
-                  asked
+                  contactedMember
                       .log()
                       .addMember("m4", cluster.config("m1").self())
                       .get(15, TimeUnit.SECONDS))
           .hasCauseInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("the address of m1");
       String dead =
-          cluster.followers().stream().filter(n -> !n.equals(asked)).findFirst().get().name();
+          cluster.followers().stream()
+              .filter(n -> !n.equals(contactedMember))
+              .findFirst()
+              .get()
+              .name();
       cluster.kill(dead);
       Node leader = cluster.leader();
       await()
@@ -233,15 +237,15 @@ public abstract class MembersContract {
               () ->
                   leader.log().members().stream()
                       .noneMatch(member -> member.name().equals(dead) && member.reachable()));
-      assertThatThrownBy(() -> remove(leader, asked.name()))
+      assertThatThrownBy(() -> remove(leader, contactedMember.name()))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContaining(dead)
           .hasMessageContaining("--force");
       awaitVoters(cluster, "m1", "m2", "m3");
-      remove(asked, dead);
-      remove(cluster.leader(), asked.name());
+      remove(contactedMember, dead);
+      remove(cluster.leader(), contactedMember.name());
       Node last = cluster.leader();
-      cluster.kill(asked.name());
+      cluster.kill(contactedMember.name());
       assertThatThrownBy(() -> remove(last, last.name()))
           .hasCauseInstanceOf(IllegalArgumentException.class)
           .hasMessageContaining("last voter");

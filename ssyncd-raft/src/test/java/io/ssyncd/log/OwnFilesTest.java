@@ -16,11 +16,11 @@ class OwnFilesTest {
   private Path directory;
 
   @BeforeEach
-  void open() throws IOException {
-    directory = with("rwxrwxrwx", Files.createDirectory(temporary.resolve("data")));
+  void createWorldWritableDirectory() throws IOException {
+    directory = setMode("rwxrwxrwx", Files.createDirectory(temporary.resolve("data")));
   }
 
-  private static Path with(String mode, Path file) throws IOException {
+  private static Path setMode(String mode, Path file) throws IOException {
     return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(mode));
   }
 
@@ -30,9 +30,9 @@ class OwnFilesTest {
 
   @Test
   void restrictsDirectoryAndFilesToOwnerWithoutFollowingInnerSymlinks() throws IOException {
-    Path file = with("rw-rw-rw-", Files.createFile(directory.resolve("a")));
-    Path script = with("rwxr-xr-x", Files.createFile(directory.resolve("b")));
-    Path outside = with("rw-r--r--", Files.createFile(temporary.resolve("c")));
+    Path file = setMode("rw-rw-rw-", Files.createFile(directory.resolve("a")));
+    Path script = setMode("rwxr-xr-x", Files.createFile(directory.resolve("b")));
+    Path outside = setMode("rw-r--r--", Files.createFile(temporary.resolve("c")));
     Files.createSymbolicLink(directory.resolve("link"), outside);
 
     OwnFiles.close(Files.createSymbolicLink(temporary.resolve("data-link"), directory));
@@ -49,11 +49,11 @@ class OwnFilesTest {
    */
   @Test
   void leavesPermissionsOfSharedDirectoryUnchanged() throws IOException {
-    Path theirs = with("rwxr-xr-x", Files.createDirectory(directory.resolve("postgresql")));
+    Path theirs = setMode("rwxr-xr-x", Files.createDirectory(directory.resolve("postgresql")));
     OwnFiles.close(directory);
     assertThat(mode(directory)).isEqualTo("rwxrwxrwx");
 
-    with("rwx------", theirs);
+    setMode("rwx------", theirs);
     Files.setAttribute(directory, "unix:mode", 01777);
     OwnFiles.close(directory);
     assertThat(mode(directory)).as("as /tmp").isEqualTo("rwxrwxrwx");
@@ -68,7 +68,7 @@ class OwnFilesTest {
     assumeTrue(
         Files.getAttribute(directory, "unix:uid").equals(0),
         "SKIPPED: only root can give files away");
-    Path theirs = with("rw-r--r--", Files.createFile(directory.resolve("notes")));
+    Path theirs = setMode("rw-r--r--", Files.createFile(directory.resolve("notes")));
     Files.setAttribute(theirs, "unix:uid", 65534);
 
     OwnFiles.close(directory);

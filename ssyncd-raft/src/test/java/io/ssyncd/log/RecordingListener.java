@@ -14,21 +14,21 @@ public final class RecordingListener implements LogListener {
 
   @Override
   public synchronized void roleChanged(Role role, long term) {
-    note("role " + role + " " + term);
+    recordEvent("role " + role + " " + term);
   }
 
   @Override
   public synchronized void leaderChanged(@Nullable String leader, long term) {
-    note("leader " + leader + " " + term);
+    recordEvent("leader " + leader + " " + term);
   }
 
   @Override
   public synchronized void halted(String reason) {
-    note("halted");
+    recordEvent("halted");
     halted = reason;
   }
 
-  private void note(String event) {
+  private void recordEvent(String event) {
     events.add(event);
     threads.add(Thread.currentThread().getName());
   }
@@ -37,7 +37,7 @@ public final class RecordingListener implements LogListener {
     return new ArrayList<>(events);
   }
 
-  public synchronized int threads() {
+  public synchronized int threadCount() {
     return threads.size();
   }
 

@@ -58,7 +58,7 @@ public class RecordingMachine implements StateMachine {
     restores++;
   }
 
-  public synchronized List<Applied> all() {
+  public synchronized List<Applied> appliedEntries() {
     return new ArrayList<>(applied);
   }
 
@@ -70,11 +70,11 @@ public class RecordingMachine implements StateMachine {
     return applied.size();
   }
 
-  public synchronized int restores() {
+  public synchronized int restoreCount() {
     return restores;
   }
 
-  public synchronized int snapshots() {
+  public synchronized int snapshotCount() {
     return snapshots;
   }
 }

@@ -49,7 +49,7 @@ public abstract class ReplicatedLogContract {
       assertThat(second.index()).isGreaterThan(first.index());
       cluster.awaitConvergence();
       for (Node node : cluster.all()) {
-        assertThat(node.machine().all())
+        assertThat(node.machine().appliedEntries())
             .containsExactly(
                 new RecordingMachine.Applied(first.index(), "one"),
                 new RecordingMachine.Applied(second.index(), "two"));
@@ -60,16 +60,16 @@ public abstract class ReplicatedLogContract {
   @Test
   void membersExchangeDirectRequestsOutsideTheLog() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
-      Node asked = cluster.followers().get(0);
-      Node asker = cluster.followers().get(1);
-      String name = asked.name();
+      Node responder = cluster.followers().get(0);
+      Node requester = cluster.followers().get(1);
+      String name = responder.name();
       byte[] large = new byte[ReplicatedLog.MAX_TALK_BYTES];
-      assertThatThrownBy(() -> asker.log().ask(name, new byte[1]).get(20, TimeUnit.SECONDS))
+      assertThatThrownBy(() -> requester.log().ask(name, new byte[1]).get(20, TimeUnit.SECONDS))
           .as("nobody answers yet")
           .isInstanceOf(ExecutionException.class)
           .hasCauseInstanceOf(LogUnavailableException.class);
 
-      asked
+      responder
           .log()
           .answer(
               (from, question) ->
@@ -77,16 +77,16 @@ public abstract class ReplicatedLogContract {
                       ? CompletableFuture.failedFuture(new IllegalStateException("no such thing"))
                       : CompletableFuture.completedFuture(
                           question.length == 2 ? from.getBytes(StandardCharsets.UTF_8) : question));
-      assertThat(asker.log().ask(name, large).get(20, TimeUnit.SECONDS)).isEqualTo(large);
-      assertThat(asker.log().ask(name, new byte[2]).get(20, TimeUnit.SECONDS))
+      assertThat(requester.log().ask(name, large).get(20, TimeUnit.SECONDS)).isEqualTo(large);
+      assertThat(requester.log().ask(name, new byte[2]).get(20, TimeUnit.SECONDS))
           .asString(StandardCharsets.UTF_8)
-          .isEqualTo(asker.name());
-      assertThatThrownBy(() -> asker.log().ask(name, new byte[1]).get(20, TimeUnit.SECONDS))
+          .isEqualTo(requester.name());
+      assertThatThrownBy(() -> requester.log().ask(name, new byte[1]).get(20, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContaining("no such thing");
       assertThatIllegalArgumentException()
-          .isThrownBy(() -> asker.log().ask(name, new byte[large.length + 1]));
-      assertThatThrownBy(() -> asker.log().ask("nobody", new byte[1]).get(20, TimeUnit.SECONDS))
+          .isThrownBy(() -> requester.log().ask(name, new byte[large.length + 1]));
+      assertThatThrownBy(() -> requester.log().ask("nobody", new byte[1]).get(20, TimeUnit.SECONDS))
           .hasCauseInstanceOf(IllegalArgumentException.class);
     }
   }
@@ -233,7 +233,7 @@ public abstract class ReplicatedLogContract {
         List<LoggedEntry> read = LogCluster.read(node.log());
         assertThat(read)
             .map(e -> new RecordingMachine.Applied(e.index(), new String(e.entry(), UTF_8)))
-            .isEqualTo(node.machine().all());
+            .isEqualTo(node.machine().appliedEntries());
         assertThat(read)
             .map(LoggedEntry::atMs)
             .allMatch(at -> at >= before - 1000 && at <= System.currentTimeMillis() + 1000);
@@ -287,12 +287,12 @@ public abstract class ReplicatedLogContract {
       }
       for (Node node : cluster.all()) {
         node.log().snapshot().get(20, TimeUnit.SECONDS);
-        assertThat(node.machine().snapshots()).isPositive();
+        assertThat(node.machine().snapshotCount()).isPositive();
       }
       cluster.leader().propose("after");
       Node back = cluster.start(away);
       cluster.awaitConvergence();
-      assertThat(back.machine().restores()).isPositive();
+      assertThat(back.machine().restoreCount()).isPositive();
       assertThat(back.machine().size()).isEqualTo(41);
       assertThat(back.propose("of the one that is back").outcome()).isEqualTo(Outcome.APPLIED);
     }
@@ -310,14 +310,14 @@ public abstract class ReplicatedLogContract {
       }
       cluster.leader().propose("after");
       cluster.awaitConvergence();
-      List<RecordingMachine.Applied> before = cluster.leader().machine().all();
+      List<RecordingMachine.Applied> before = cluster.leader().machine().appliedEntries();
       cluster.names().forEach(cluster::kill);
       cluster.startAll();
       for (Node node : cluster.all()) {
         assertThat(node.log().barrier().get(10, TimeUnit.SECONDS))
             .isEqualTo(before.get(before.size() - 1).index());
-        assertThat(node.machine().restores()).isPositive();
-        assertThat(node.machine().all()).isEqualTo(before);
+        assertThat(node.machine().restoreCount()).isPositive();
+        assertThat(node.machine().appliedEntries()).isEqualTo(before);
       }
     }
   }
@@ -353,13 +353,13 @@ public abstract class ReplicatedLogContract {
         cluster.leader().propose("entry " + i);
       }
       cluster.awaitConvergence();
-      before = cluster.leader().machine().all();
+      before = cluster.leader().machine().appliedEntries();
       cluster.names().forEach(cluster::kill);
       cluster.startAll();
       long barrier = cluster.followers().get(0).log().barrier().get(10, TimeUnit.SECONDS);
       assertThat(barrier).isEqualTo(before.get(49).index());
       cluster.awaitConvergence();
-      assertThat(cluster.leader().machine().all()).isEqualTo(before);
+      assertThat(cluster.leader().machine().appliedEntries()).isEqualTo(before);
     }
   }
 
@@ -456,7 +456,7 @@ public abstract class ReplicatedLogContract {
           .until(
               () -> next.listener().events().contains("role LEADER " + next.log().status().term()));
       for (Node node : cluster.all()) {
-        assertThat(node.listener().threads()).isEqualTo(1);
+        assertThat(node.listener().threadCount()).isEqualTo(1);
         assertThat(terms(node.listener().events())).isSorted();
       }
     }
@@ -479,7 +479,7 @@ public abstract class ReplicatedLogContract {
             .atMost(LogCluster.TIMEOUT)
             .untilAsserted(
                 () ->
-                    assertThat(notices(node))
+                    assertThat(statusMessages(node))
                         .containsExactly("notice of m1", "notice of m2", "notice of m3"));
         for (LogMember member : node.log().members()) {
           assertThat(member.reachable()).isTrue();
@@ -506,7 +506,7 @@ public abstract class ReplicatedLogContract {
     }
   }
 
-  private static List<String> notices(Node node) {
+  private static List<String> statusMessages(Node node) {
     return node.log().members().stream()
         .map(
             member ->

@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -35,13 +35,13 @@ class ClusterReadinessTest {
   private static final Readiness NO_RULES = Readiness.unavailable("the rules are missing");
 
   /** At an estimated 0.2 ms per session, writing this many sessions takes more than two seconds. */
-  private static final int MANY = 12_000;
+  private static final int LARGE_SESSION_COUNT = 12_000;
 
   @TempDir Path directory;
   private TestCluster cluster;
 
   @BeforeEach
-  void prepare() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     Duration pause = Duration.ofMillis(10);
@@ -54,7 +54,7 @@ class ClusterReadinessTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -68,24 +68,24 @@ class ClusterReadinessTest {
     for (String name : ALL) {
       start(name, cluster.feeds);
     }
-    lead();
+    electLeaderAndAddSession();
     awaitHealthy();
   }
 
-  private void lead() {
+  private void electLeaderAndAddSession() {
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("first", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("first", 1));
+    cluster.awaitSessionCountOnAll(1);
   }
 
   private void addSessions() {
-    for (int i = 0; i < MANY; i++) {
-      cluster.f1("a").putRecord(session("k" + i, 1));
+    for (int i = 0; i < LARGE_SESSION_COUNT; i++) {
+      cluster.farmEndpoint("a").putRecord(session("k" + i, 1));
     }
-    cluster.awaitCounts(MANY + 1);
+    cluster.awaitSessionCountOnAll(LARGE_SESSION_COUNT + 1);
   }
 
-  private MemberReadiness seenBy(String observer, String member) {
+  private MemberReadiness readinessSeenBy(String observer, String member) {
     return cluster.node(observer).status().members().stream()
         .filter(each -> each.name().equals(member))
         .findFirst()
@@ -93,16 +93,18 @@ class ClusterReadinessTest {
         .readiness();
   }
 
-  private void awaitOnAll(String member, String subject, Predicate<Readiness> expected) {
+  private void awaitReadinessOnAllMembers(
+      String member, String subject, Predicate<Readiness> expected) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () ->
                 ALL.forEach(
-                    name -> assertThat(seenBy(name, member).get(subject)).matches(expected)));
+                    name ->
+                        assertThat(readinessSeenBy(name, member).get(subject)).matches(expected)));
   }
 
-  private List<Warning> notReady(String observer) {
+  private List<Warning> notReadyWarnings(String observer) {
     return cluster.node(observer).status().warnings().stream()
         .filter(warning -> warning.code().equals("not-ready"))
         .toList();
@@ -110,8 +112,8 @@ class ClusterReadinessTest {
 
   private void awaitHealthy() {
     await()
-        .atMost(PATIENCE)
-        .untilAsserted(() -> ALL.forEach(name -> assertThat(notReady(name)).isEmpty()));
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> ALL.forEach(name -> assertThat(notReadyWarnings(name)).isEmpty()));
   }
 
   @Test
@@ -119,9 +121,9 @@ class ClusterReadinessTest {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
 
-    awaitOnAll("b", "recent", NO_RULES::equals);
+    awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
     for (String name : ALL) {
-      assertThat(notReady(name))
+      assertThat(notReadyWarnings(name))
           .extracting(Warning::fields)
           .containsExactly(
               Map.of("member", "b", "subject", "recent", "state", "not-ready", "impact", "outage"));
@@ -140,25 +142,25 @@ class ClusterReadinessTest {
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
 
-    awaitOnAll(
+    awaitReadinessOnAllMembers(
         "b",
         "recent",
         Readiness.unavailable("a rule exists on a but is missing on this member")::equals);
-    assertThat(seenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
+    assertThat(readinessSeenBy("a", "c").problems()).as("c does not have the farm").isEmpty();
 
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("c", Feed.RECENT).optionalParts = Map.of("a rule", true);
     awaitHealthy();
 
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", true);
-    awaitOnAll("a", "recent", Readiness::isProblem);
+    awaitReadinessOnAllMembers("a", "recent", Readiness::isProblem);
   }
 
   @Test
   void anElectedMemberWithoutKernelRulesHandsOver() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
-    awaitOnAll("b", "recent", NO_RULES::equals);
+    awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
 
     cluster.log.crash("a");
     cluster.log.elect("b");
@@ -171,11 +173,14 @@ class ClusterReadinessTest {
   void aStandbyWithALargeBacklogIsCatchingUpAndAHandoverWaitsForIt() throws Exception {
     start();
     CountDownLatch stalled = new CountDownLatch(1);
-    cluster.f1("b").gate = stalled;
+    cluster.farmEndpoint("b").gate = stalled;
     addSessions();
 
-    awaitOnAll("b", FARM, its -> its.impact() == Impact.DELAY && its.backlog() >= MANY);
-    assertThat(seenBy("a", "b").get(FARM).estimate()).isGreaterThan(Readiness.MAX_DELAY);
+    awaitReadinessOnAllMembers(
+        "b",
+        FARM,
+        reported -> reported.impact() == Impact.DELAY && reported.backlog() >= LARGE_SESSION_COUNT);
+    assertThat(readinessSeenBy("a", "b").get(FARM).estimate()).isGreaterThan(Readiness.MAX_DELAY);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
 
     stalled.countDown();
@@ -186,18 +191,20 @@ class ClusterReadinessTest {
   @Test
   void aHandoverWaitsForTheRetryAfterAProxyHasReturned() throws Exception {
     start();
-    ScriptedEndpoint proxy = cluster.f1("b");
+    ScriptedEndpoint proxy = cluster.farmEndpoint("b");
     proxy.readiness = NO_RULES;
     proxy.unreachable = true;
-    cluster.f1("a").putRecord(session("second", 1));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    cluster.farmEndpoint("a").putRecord(session("second", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
     Readiness stillDead = Readiness.unavailable("it is still dead");
     proxy.readiness = stillDead;
-    awaitOnAll("b", FARM, stillDead::equals);
+    awaitReadinessOnAllMembers("b", FARM, stillDead::equals);
 
     proxy.unreachable = false;
     proxy.readiness = Readiness.READY;
-    await().atMost(PATIENCE).until(() -> seenBy("b", "b").get(FARM).impact() != Impact.OUTAGE);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> readinessSeenBy("b", "b").get(FARM).impact() != Impact.OUTAGE);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isNotEqualTo(Verdict.REFUSE);
     awaitHealthy();
   }
@@ -206,15 +213,17 @@ class ClusterReadinessTest {
   void aLeaderThatRefillsItsProxyHandsOverToAFullStandby() throws Exception {
     start();
     addSessions();
-    await().atMost(PATIENCE).until(() -> cluster.f1("c").localRecords.size() == MANY + 1);
-    cluster.f1("b").readiness = NO_RULES;
-    awaitOnAll("b", FARM, NO_RULES::equals);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.farmEndpoint("c").localRecords.size() == LARGE_SESSION_COUNT + 1);
+    cluster.farmEndpoint("b").readiness = NO_RULES;
+    awaitReadinessOnAllMembers("b", FARM, NO_RULES::equals);
 
-    cluster.f1("a").gate = new CountDownLatch(1);
-    cluster.f1("a").restart();
+    cluster.farmEndpoint("a").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("a").restart();
 
     cluster.awaitState("c", NodeState.INGESTING);
-    awaitOnAll("a", FARM, its -> its.impact() == Impact.DELAY);
+    awaitReadinessOnAllMembers("a", FARM, reported -> reported.impact() == Impact.DELAY);
   }
 
   @Test
@@ -222,9 +231,12 @@ class ClusterReadinessTest {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));
-    lead();
+    electLeaderAndAddSession();
 
-    awaitOnAll("c", FARM, its -> its.isProblem() && its.reason().matches(".*http.*not enabled.*"));
+    awaitReadinessOnAllMembers(
+        "c",
+        FARM,
+        reported -> reported.isProblem() && reported.reason().matches(".*http.*not enabled.*"));
   }
 
   @Test
@@ -232,9 +244,10 @@ class ClusterReadinessTest {
     start("a", List.of(F1, F2));
     start("b", List.of(F1, F2));
     start("c", List.of(F2));
-    lead();
+    electLeaderAndAddSession();
 
-    awaitOnAll("c", FARM, its -> its.deliberate() && its.backlog() == 1);
+    awaitReadinessOnAllMembers(
+        "c", FARM, reported -> reported.deliberate() && reported.backlog() == 1);
     awaitHealthy();
     assertThat(cluster.node("c").checkTransfer("c").verdict()).isEqualTo(Verdict.PROCEED);
   }
@@ -244,12 +257,16 @@ class ClusterReadinessTest {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     start();
     addSessions();
-    awaitOnAll("b", FARM, its -> its.deliberate() && its.backlog() == MANY + 1);
+    awaitReadinessOnAllMembers(
+        "b",
+        FARM,
+        reported -> reported.deliberate() && reported.backlog() == LARGE_SESSION_COUNT + 1);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
     awaitHealthy();
 
     cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get();
-    awaitOnAll("a", FARM, its -> its.deliberate() && its.impact() == Impact.STATE_LOST);
+    awaitReadinessOnAllMembers(
+        "a", FARM, reported -> reported.deliberate() && reported.impact() == Impact.STATE_LOST);
     awaitHealthy();
   }
 
@@ -258,7 +275,8 @@ class ClusterReadinessTest {
     cluster.order = List.of(Kind.RECENT);
     start();
 
-    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.STATE_LOST);
+    awaitReadinessOnAllMembers(
+        "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.STATE_LOST);
     awaitHealthy();
   }
 
@@ -268,17 +286,18 @@ class ClusterReadinessTest {
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
     absent.unreachable = true;
     start();
-    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.OUTAGE);
+    awaitReadinessOnAllMembers(
+        "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.OUTAGE);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
 
     for (String name : List.of("a", "c")) {
-      cluster.f1(name).unreachable = true;
-      cluster.f1(name).readiness = NO_RULES;
-      awaitOnAll(name, FARM, NO_RULES::equals);
+      cluster.farmEndpoint(name).unreachable = true;
+      cluster.farmEndpoint(name).readiness = NO_RULES;
+      awaitReadinessOnAllMembers(name, FARM, NO_RULES::equals);
     }
-    cluster.f1("c").unreachable = false;
+    cluster.farmEndpoint("c").unreachable = false;
     cluster.electAndAwaitIngest("c");
-    awaitOnAll("a", FARM, NO_RULES::equals);
+    awaitReadinessOnAllMembers("a", FARM, NO_RULES::equals);
   }
 
   @Test
@@ -292,7 +311,7 @@ class ClusterReadinessTest {
     failed.readiness = NO_RULES;
     cluster.start("b");
 
-    awaitOnAll("b", FARM, NO_RULES::equals);
+    awaitReadinessOnAllMembers("b", FARM, NO_RULES::equals);
   }
 
   @Test
@@ -300,14 +319,14 @@ class ClusterReadinessTest {
     cluster.usesTrackFile = false;
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
-    awaitOnAll("b", "recent", NO_RULES::equals);
+    awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
 
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
-              cluster.f1("b").putRecord(session("client", 1));
+              cluster.farmEndpoint("b").putRecord(session("client", 1));
               return cluster.node("b").checkTransfer("b").verdict() == Verdict.PROCEED;
             });
   }
@@ -317,7 +336,8 @@ class ClusterReadinessTest {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     cluster.hosts.get("b").prepare(F1).unreachable = true;
     start();
-    awaitOnAll("b", FARM, its -> its.deliberate() && its.impact() == Impact.OUTAGE);
+    awaitReadinessOnAllMembers(
+        "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.OUTAGE);
 
     assertThat(cluster.node("b").checkTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
   }
@@ -325,12 +345,12 @@ class ClusterReadinessTest {
   @Test
   void plugInWithoutReadinessSupportIsReadyDespiteBacklog() throws Exception {
     start();
-    cluster.f1("b").readiness = null;
-    cluster.f1("b").gate = new CountDownLatch(1);
-    cluster.f1("c").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").readiness = null;
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("c").gate = new CountDownLatch(1);
     addSessions();
 
-    awaitOnAll("c", FARM, its -> its.backlog() >= MANY);
-    assertThat(seenBy("b", "b").state()).isEqualTo(Readiness.State.READY);
+    awaitReadinessOnAllMembers("c", FARM, reported -> reported.backlog() >= LARGE_SESSION_COUNT);
+    assertThat(readinessSeenBy("b", "b").state()).isEqualTo(Readiness.State.READY);
   }
 }

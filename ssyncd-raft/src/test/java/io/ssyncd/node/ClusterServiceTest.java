@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -24,11 +24,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ClusterServiceTest {
   @TempDir Path directory;
-  private final Map<String, Sum> sums = new ConcurrentHashMap<>();
+  private final Map<String, SummingService> sums = new ConcurrentHashMap<>();
   private TestCluster cluster;
 
   /** A replicated test service whose state is the sum of its one-byte log entries. */
-  private static final class Sum implements ClusterService {
+  private static final class SummingService implements ClusterService {
     private final AtomicLong sum = new AtomicLong();
     private final CompletableFuture<Void> ready = new CompletableFuture<>();
     private volatile ClusterLink link;
@@ -91,55 +91,57 @@ class ClusterServiceTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
-  private static Bytes one(int number) {
+  private static Bytes singleByte(int number) {
     return Bytes.of((byte) number);
   }
 
   private void awaitSum(String member, long sum) {
-    await().atMost(PATIENCE).until(() -> sums.get(member).sum.get() == sum);
+    await().atMost(AWAIT_TIMEOUT).until(() -> sums.get(member).sum.get() == sum);
   }
 
   @Test
   void serviceReplicatesToWitnessesAndPromotionWaitsForIt() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
-    cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new Sum()));
+    cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
     cluster.log.elect("a");
 
-    await().atMost(PATIENCE).until(() -> sums.get("a").epoch > 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> sums.get("a").epoch > 0);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.WRITING);
     sums.get("a").ready.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(sums.get("a").epoch).isEqualTo(cluster.node("a").status().epoch());
 
     ClusterLink link = sums.get("b").link;
-    assertThat(link.propose(one(5)))
-        .succeedsWithin(PATIENCE)
+    assertThat(link.propose(singleByte(5)))
+        .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(committed -> assertThat(committed.outcome()).isEqualTo(Outcome.APPLIED));
     awaitSum("w", 5);
-    assertThat(link.ask("w", one(7))).succeedsWithin(PATIENCE).isEqualTo(new byte[] {7, 5});
-    sums.get("w").link.publish(one(9));
-    await().atMost(PATIENCE).until(() -> link.notices().equals(Map.of("w", one(9))));
+    assertThat(link.ask("w", singleByte(7)))
+        .succeedsWithin(AWAIT_TIMEOUT)
+        .isEqualTo(new byte[] {7, 5});
+    sums.get("w").link.publish(singleByte(9));
+    await().atMost(AWAIT_TIMEOUT).until(() -> link.notices().equals(Map.of("w", singleByte(9))));
     assertThat(cluster.node("a").compareDigests())
-        .succeedsWithin(PATIENCE)
+        .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(report -> assertThat(report.equal()).isTrue());
   }
 
   @Test
   void choosesLeastLaggingSuccessorAndServiceCanVetoHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
-    cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new Sum()));
+    cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
     sums.values().forEach(sum -> sum.ready.complete(null));
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.INGESTING);
 
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 !cluster.node("a").transfer(null).isDone() && sums.get("a").successor.equals("c"));
@@ -148,7 +150,7 @@ class ClusterServiceTest {
     CompletableFuture<Void> handed = cluster.node("a").transfer("c");
     sums.get("a").successorReady.completeExceptionally(new IOException("its copy is old"));
     assertThat(handed)
-        .failsWithin(PATIENCE)
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("its copy is old");
     assertThat(sums.get("a").link.leads()).isTrue();
@@ -159,12 +161,15 @@ class ClusterServiceTest {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     cluster.services =
-        name -> name.equals("c") ? List.of() : List.of(sums.computeIfAbsent(name, n -> new Sum()));
+        name ->
+            name.equals("c")
+                ? List.of()
+                : List.of(sums.computeIfAbsent(name, n -> new SummingService()));
     cluster.startAll();
     cluster.log.elect("a");
 
-    assertThat(sums.get("a").link.propose(one(5)))
-        .failsWithin(PATIENCE)
+    assertThat(sums.get("a").link.propose(singleByte(5)))
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("Waiting for: c");
     assertThat(sums.get("b").sum).hasValue(0);

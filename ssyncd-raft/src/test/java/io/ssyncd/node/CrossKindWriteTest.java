@@ -1,7 +1,7 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -26,11 +26,11 @@ class CrossKindWriteTest extends PromotionFixture {
   private static final Scope FARM = Scope.farm("f1");
 
   @BeforeEach
-  void feeds() {
+  void configureFeeds() {
     cluster.feeds = List.of(F1, Feed.RECENT);
   }
 
-  private ScriptedEndpoint tables(String of) {
+  private ScriptedEndpoint mirrorFarmIntoRecentTables(String of) {
     ScriptedEndpoint tables = cluster.endpoint(of, Feed.RECENT);
     tables.takesIn = Set.of(FARM);
     return tables;
@@ -40,30 +40,30 @@ class CrossKindWriteTest extends PromotionFixture {
   void farmCountsAsWrittenByAnotherSinkUntilThatFeedStops() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    ScriptedEndpoint farm = cluster.f1("b");
+    ScriptedEndpoint farm = cluster.farmEndpoint("b");
     assertThat(farm.elsewhere.test(FARM)).isFalse();
-    tables("b");
+    mirrorFarmIntoRecentTables("b");
     assertThat(farm.elsewhere.test(FARM)).isTrue();
     assertThat(farm.elsewhere.test(Scope.farm("f2"))).isFalse();
 
     cluster.node("a").execute(new Operation.StopFeed(Feed.RECENT)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> !farm.elsewhere.test(FARM));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !farm.elsewhere.test(FARM));
   }
 
   @Test
   void sinkExcludedFromPromotionDoesNotCountAsWritingTheFarm() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
-    tables("b");
-    assertThat(cluster.f1("b").elsewhere.test(FARM)).isFalse();
+    mirrorFarmIntoRecentTables("b");
+    assertThat(cluster.farmEndpoint("b").elsewhere.test(FARM)).isFalse();
   }
 
   @Test
   void recentTableFilledOnlyFromFarmSessionsCanBeWritten() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCount("b", 1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCount("b", 1);
     WriteRequest request =
         new WriteRequest(Set.of(Kind.RECENT), Scope.table("T"), true, false, false);
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors())
@@ -71,7 +71,7 @@ class CrossKindWriteTest extends PromotionFixture {
         .asString()
         .contains("no records")
         .endsWith("recent T");
-    tables("b");
+    mirrorFarmIntoRecentTables("b");
     assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors()).isEmpty();
   }
 
@@ -81,12 +81,12 @@ class CrossKindWriteTest extends PromotionFixture {
         new NodeConfig.Materialise(
             Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
     cluster.startAll();
-    ScriptedEndpoint tables = tables("b");
+    ScriptedEndpoint tables = mirrorFarmIntoRecentTables("b");
     cluster.electAndAwaitIngest("a");
-    await().atMost(PATIENCE).until(() -> tables.count("wrote") > 0);
-    cluster.f1("a").putRecord(session("k", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> tables.count("wrote") > 0);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> tables.orders.stream().anyMatch(each -> each.scopes().contains(FARM)));
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -27,7 +27,7 @@ class DeadPoundTest {
   private final Map<String, FileChannel> keepalived = new HashMap<>();
 
   @AfterEach
-  void end() throws Exception {
+  void closeCluster() throws Exception {
     cluster.close();
     for (FileChannel fifo : keepalived.values()) {
       fifo.close();
@@ -43,17 +43,17 @@ class DeadPoundTest {
   void leaderWithDeadPoundHandsOverAndLowersVrrpPriority() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
-    cluster.f1("a").unreachable = true;
-    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
-    String heir = cluster.log.leader();
-    cluster.awaitState(heir, NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-50"));
-    await().atMost(PATIENCE).until(() -> cluster.track(heir).equals("100"));
-    cluster.f1("a").unreachable = false;
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
-    assertThat(cluster.log.transfers()).containsExactly(heir);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.farmEndpoint("a").unreachable = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+    String successor = cluster.log.leader();
+    cluster.awaitState(successor, NodeState.INGESTING);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(successor).equals("100"));
+    cluster.farmEndpoint("a").unreachable = false;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
+    assertThat(cluster.log.transfers()).containsExactly(successor);
   }
 
   @Test
@@ -62,13 +62,13 @@ class DeadPoundTest {
     cluster.tuning = TestCluster.tuningWithStatusMaxAge(Duration.ofMinutes(10));
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").unreachable = true;
-    await().atMost(PATIENCE).until(() -> !connected("a"));
+    cluster.farmEndpoint("a").unreachable = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> !isPoundConnected("a"));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .during(Duration.ofMillis(300))
-        .until(() -> cluster.track("a").equals("50"));
-    cluster.f1("a").unreachable = false;
+        .until(() -> cluster.readTrackValue("a").equals("50"));
+    cluster.farmEndpoint("a").unreachable = false;
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -82,13 +82,13 @@ class DeadPoundTest {
     cluster.usesTrackFile = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").unreachable = true;
-    await().atMost(PATIENCE).until(() -> !connected("a"));
+    cluster.farmEndpoint("a").unreachable = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> !isPoundConnected("a"));
     await().during(Duration.ofMillis(300)).until(() -> "a".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
-  private boolean connected(String name) {
+  private boolean isPoundConnected(String name) {
     return cluster.node(name).status().feeds().get(0).connected();
   }
 
@@ -96,18 +96,21 @@ class DeadPoundTest {
   void noHandoverWhileBothPoundsAreDead() throws Exception {
     start("a", "b");
     cluster.electAndAwaitIngest("a");
-    cluster.f1("b").unreachable = true;
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("-50"));
-    cluster.f1("a").unreachable = true;
+    cluster.farmEndpoint("b").unreachable = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("-50"));
+    cluster.farmEndpoint("a").unreachable = true;
     await()
         .during(Duration.ofMillis(500))
-        .atMost(PATIENCE)
-        .until(() -> cluster.track("a").equals("50") && cluster.track("b").equals("0"));
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.readTrackValue("a").equals("50")
+                    && cluster.readTrackValue("b").equals("0"));
     assertThat(cluster.log.transfers()).isEmpty();
-    cluster.f1("b").unreachable = false;
+    cluster.farmEndpoint("b").unreachable = false;
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("a").unreachable = false;
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
+    cluster.farmEndpoint("a").unreachable = false;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
 
@@ -117,28 +120,28 @@ class DeadPoundTest {
    */
   @Test
   void leaderInKeepalivedFaultStateHandsOverOnce() throws Exception {
-    startStrict("a", "b");
+    startWithStrictGate("a", "b");
     sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
     sendKeepalivedState("a", "MASTER", 203);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).isEmpty();
 
     sendKeepalivedState("a", "FAULT", 203);
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
     // The track value must not be -254, which would keep keepalived in FAULT and hide its recovery.
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-50"));
     assertThat(cluster.hasWarning("a", WarningCode.VIP_REFUSED)).isTrue();
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
     // keepalived on b does not take the VIP either. Neither member is better, so leadership stays
     // with b.
     await().during(Duration.ofMillis(500)).until(() -> "b".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).containsExactly("b");
 
     sendKeepalivedState("a", "BACKUP", 53);
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
   /**
@@ -147,33 +150,33 @@ class DeadPoundTest {
    */
   @Test
   void leaderWithVrrpPriorityOneHandsOverOnlyToHealthierFollower() throws Exception {
-    startStrict("a", "b");
+    startWithStrictGate("a", "b");
     // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
     sendKeepalivedState("b", "BACKUP_PRIORITY", 1);
     sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
     sendKeepalivedState("a", "MASTER", 203);
     sendKeepalivedState("a", "MASTER_PRIORITY", 1);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .during(Duration.ofMillis(500))
-        .until(() -> cluster.track("a").equals("50"));
+        .until(() -> cluster.readTrackValue("a").equals("50"));
     assertThat(cluster.log.transfers()).as("neither is better").isEmpty();
 
     sendKeepalivedState("b", "BACKUP_PRIORITY", 102);
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
 
-  private void startStrict(String... names) throws Exception {
+  private void startWithStrictGate(String... names) throws Exception {
     cluster = new TestCluster(directory, names);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.usesNotifyFifo = true;
     for (String name : names) {
       Path fifo = cluster.fifo(name).orElseThrow();
       NotifyFifoTest.createFifo(fifo);
-      keepalived.put(name, NotifyFifoTest.keepalived(fifo));
+      keepalived.put(name, NotifyFifoTest.openAsKeepalived(fifo));
       // keepalived starts in FAULT because of ssyncd's own track file.
       sendKeepalivedState(name, "FAULT", 103);
     }

@@ -22,14 +22,14 @@ class DiffTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -37,10 +37,10 @@ class DiffTest {
    * Adds one session and waits until members a and b have applied it, so that each change gets its
    * own batch.
    */
-  private void see(String key, long at, int held) {
-    cluster.f1("a").putRecord(session(key, at));
-    cluster.awaitCount("a", held);
-    cluster.awaitCount("b", held);
+  private void putSessionAndAwaitCount(String key, long at, int expectedCount) {
+    cluster.farmEndpoint("a").putRecord(session(key, at));
+    cluster.awaitSessionCount("a", expectedCount);
+    cluster.awaitSessionCount("b", expectedCount);
   }
 
   private static String key(HttpSession session) {
@@ -50,11 +50,11 @@ class DiffTest {
   @Test
   void reportsNoDifferencesForEqualState() throws Exception {
     for (int i = 0; i < 200; i++) {
-      cluster.f1("a").putRecord(session("k" + i, i));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, i));
     }
-    cluster.awaitCounts(200);
-    for (String asked : new String[] {"a", "b", "c"}) {
-      TableDiff diff = cluster.node(asked).diff("a", "c", 10);
+    cluster.awaitSessionCountOnAll(200);
+    for (String queriedMember : new String[] {"a", "b", "c"}) {
+      TableDiff diff = cluster.node(queriedMember).diff("a", "c", 10);
       assertThat(diff.equal()).as("%s", diff).isTrue();
       assertThat(diff.records()).isEmpty();
       assertThat(diff.scopes())
@@ -66,13 +66,13 @@ class DiffTest {
   @Test
   void anyMemberListsDifferingRecords() throws Exception {
     for (int i = 0; i < 100; i++) {
-      cluster.f1("a").putRecord(session("k" + i, i));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, i));
     }
-    cluster.awaitCounts(100);
+    cluster.awaitSessionCountOnAll(100);
     cluster.log.corruptEntries("c", 1);
-    see("missed", 1000, 101);
-    for (String asked : new String[] {"a", "b", "c"}) {
-      TableDiff diff = cluster.node(asked).diff("a", "c", 10);
+    putSessionAndAwaitCount("missed", 1000, 101);
+    for (String queriedMember : new String[] {"a", "b", "c"}) {
+      TableDiff diff = cluster.node(queriedMember).diff("a", "c", 10);
       assertThat(diff.equal()).isFalse();
       assertThat(diff.scopes())
           .containsExactly(new TableDiff.ScopeDiff(Scope.farm("f1"), 101, 100, false));
@@ -81,18 +81,18 @@ class DiffTest {
       HttpSession only = (HttpSession) Objects.requireNonNull(diff.records().get(0).first());
       assertThat(key(only)).isEqualTo("missed");
       assertThat(diff.records().get(0).second()).isNull();
-      assertThat(cluster.node(asked).diff("a", "b", 10).equal()).isTrue();
+      assertThat(cluster.node(queriedMember).diff("a", "b", 10).equal()).isTrue();
     }
   }
 
   @Test
   void limitsNumberOfListedDifferences() throws Exception {
-    see("first", 1, 1);
+    putSessionAndAwaitCount("first", 1, 1);
     cluster.log.corruptEntries("c", 1_000);
     for (int i = 0; i < 500; i++) {
-      cluster.f1("a").putRecord(session("k" + i, i));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, i));
     }
-    cluster.awaitCount("a", 501);
+    cluster.awaitSessionCount("a", 501);
     cluster.log.corruptEntries("c", 0);
     TableDiff diff = cluster.node("b").diff("c", "b", 20);
     assertThat(diff.records()).hasSize(20).allMatch(each -> each.first() == null);
@@ -105,7 +105,7 @@ class DiffTest {
 
   @Test
   void supportsRepeatedSequentialDiffs() throws Exception {
-    see("k", 1, 1);
+    putSessionAndAwaitCount("k", 1, 1);
     for (int i = 0; i < 10; i++) {
       assertThat(cluster.node("b").diff("a", "c", 1).equal()).isTrue();
     }
@@ -119,11 +119,11 @@ class DiffTest {
         .isThrownBy(() -> b.diff("a", "nobody", 1))
         .withMessageContaining("nobody");
     assertThatIllegalArgumentException().isThrownBy(() -> b.diff("a", "c", 10_001));
-    cluster.log.cut("c");
+    cluster.log.isolate("c");
     assertThatExceptionOfType(LogUnavailableException.class)
         .isThrownBy(() -> b.diff("a", "c", 1))
         .withMessageContaining("c");
-    cluster.log.cut("a");
+    cluster.log.isolate("a");
     assertThatExceptionOfType(LogUnavailableException.class).isThrownBy(() -> b.diff("a", "b", 1));
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -27,22 +27,22 @@ class DigestsTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.digestEvery = Duration.ofMillis(100);
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
-  private void lead() throws Exception {
+  private void startLeaderWithTwoSessions() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("l", 2));
-    cluster.awaitCounts(2);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 2));
+    cluster.awaitSessionCountOnAll(2);
   }
 
   private DigestReport compare(String node) throws Exception {
@@ -52,7 +52,7 @@ class DigestsTest {
   @Test
   void anyMemberReportsEqualDigestsAtSameIndex() throws Exception {
     cluster.digestEvery = Duration.ofDays(1);
-    lead();
+    startLeaderWithTwoSessions();
     for (String name : new String[] {"a", "b"}) {
       DigestReport report = compare(name);
       assertThat(report.equal()).as("%s", report).isTrue();
@@ -69,9 +69,9 @@ class DigestsTest {
 
   @Test
   void leaderComparesDigestsAutomaticallyOnlyAfterChanges() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               DigestReport seen = cluster.node("b").status().compared();
@@ -85,15 +85,15 @@ class DigestsTest {
 
   @Test
   void allMembersWarnAboutDigestMismatch() throws Exception {
-    lead();
-    await().atMost(PATIENCE).until(() -> cluster.node("a").status().inSync());
+    startLeaderWithTwoSessions();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().inSync());
     cluster.log.corruptEntries("c", 1);
-    cluster.f1("a").putRecord(session("m", 3));
-    cluster.awaitCount("a", 3);
+    cluster.farmEndpoint("a").putRecord(session("m", 3));
+    cluster.awaitSessionCount("a", 3);
     for (String name : new String[] {"a", "b", "c"}) {
       // Poll, because two members may report their digests before the third one does.
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .untilAsserted(
               () -> {
                 NodeStatus status = cluster.node(name).status();
@@ -119,8 +119,8 @@ class DigestsTest {
 
   @Test
   void reportsUnreachableMemberAndComparesOthers() throws Exception {
-    lead();
-    cluster.log.cut("c");
+    startLeaderWithTwoSessions();
+    cluster.log.isolate("c");
     DigestReport report = compare("a");
     assertThat(report.equal()).isFalse();
     assertThat(report.differs()).isFalse();
@@ -132,9 +132,9 @@ class DigestsTest {
   @Test
   void comparisonFailsWithoutQuorum() throws Exception {
     cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
-    lead();
-    cluster.log.cut("b");
-    cluster.log.cut("c");
+    startLeaderWithTwoSessions();
+    cluster.log.isolate("b");
+    cluster.log.isolate("c");
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> compare("a"))
         .withCauseInstanceOf(LogUnavailableException.class);

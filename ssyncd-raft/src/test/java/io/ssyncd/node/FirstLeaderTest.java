@@ -1,7 +1,7 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -25,7 +25,7 @@ class FirstLeaderTest {
   private InetAddress vip;
 
   @BeforeEach
-  void make() throws Exception {
+  void createCluster() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.vip = List.of(vip);
@@ -36,12 +36,12 @@ class FirstLeaderTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   private void awaitTrack(String name, String value) {
-    await().atMost(PATIENCE).until(() -> cluster.track(name).equals(value));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(name).equals(value));
   }
 
   private String trackReason(String name) {
@@ -54,11 +54,13 @@ class FirstLeaderTest {
     // Transfers are refused because b would otherwise hand over leadership at once.
     cluster.log.refuseTransfers(true);
     cluster.startAll();
-    assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
+    assertThat(cluster.readTrackValue("a")).as("before there is a majority").isEqualTo("50");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> trackReason("b").contains("must become leader first"));
-    assertThat(cluster.track("b")).isIn("-254", "0");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> trackReason("b").contains("must become leader first"));
+    assertThat(cluster.readTrackValue("b")).isIn("-254", "0");
   }
 
   /** On a busy host, the first poll of Pound can take several seconds. */
@@ -70,12 +72,17 @@ class FirstLeaderTest {
     cluster.startAll();
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> trackReason("b").contains("must become leader first"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> trackReason("b").contains("must become leader first"));
     // Two seconds is long enough for a member to detect and publish that its Pound is unreachable.
     await()
         .during(Duration.ofSeconds(2))
-        .atMost(PATIENCE)
-        .until(() -> cluster.track("a").equals("50") && !cluster.track("b").equals("100"));
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.readTrackValue("a").equals("50")
+                    && !cluster.readTrackValue("b").equals("100"));
   }
 
   @Test
@@ -83,20 +90,20 @@ class FirstLeaderTest {
   void vipHolderKeepsVipAndIngestsFirstInNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
-    assertThat(cluster.track("a")).as("before there is a majority").isEqualTo("50");
-    cluster.f1("a").putRecord(session("old client", 1));
+    assertThat(cluster.readTrackValue("a")).as("before there is a majority").isEqualTo("50");
+    cluster.farmEndpoint("a").putRecord(session("old client", 1));
 
     cluster.log.elect("b");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(2))
         .until(
             () -> {
-              assertThat(cluster.track("b")).isNotEqualTo("100");
-              assertThat(cluster.track("a")).isIn("50", "100");
+              assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
+              assertThat(cluster.readTrackValue("a")).isIn("50", "100");
               return cluster.node("a").status().state() == NodeState.INGESTING;
             });
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
     awaitTrack("a", "100");
     assertThat(cluster.log.transfers()).containsOnly("a");
   }
@@ -115,7 +122,7 @@ class FirstLeaderTest {
     cluster.addresses.get("a").add(vip);
     cluster.start("a");
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.track("b")).isNotEqualTo("100");
+    assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
   }
 
   /**
@@ -124,21 +131,21 @@ class FirstLeaderTest {
    */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void emptyMemberWithoutQuorumDoesNotClaimVip(boolean heardAll) throws Exception {
+  void emptyMemberWithoutQuorumDoesNotClaimVip(boolean allMembersStarted) throws Exception {
     cluster.deadline = Duration.ofMillis(50);
-    if (heardAll) {
+    if (allMembersStarted) {
       cluster.start("a");
     }
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    if (heardAll) {
+    if (allMembersStarted) {
       awaitTrack("b", "100");
-      cluster.log.cut("a");
+      cluster.log.isolate("a");
     }
-    cluster.log.cut("w");
-    await().atMost(PATIENCE).until(() -> !cluster.node("b").status().quorum());
+    cluster.log.isolate("w");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("b").status().quorum());
     awaitTrack("b", "0");
     assertThat(trackReason("b")).contains("still empty, and ");
   }
@@ -158,15 +165,16 @@ class FirstLeaderTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   @Tag("long")
-  void hintsAtMissingVipSettingUntilFirstSessionIsIngested(boolean hears) throws Exception {
+  void hintsAtMissingVipSettingUntilFirstSessionIsIngested(boolean usesNotifyFifo)
+      throws Exception {
     cluster.vip = List.of();
-    cluster.usesNotifyFifo = hears;
+    cluster.usesNotifyFifo = usesNotifyFifo;
     cluster.startAll();
     cluster.electAndAwaitIngest("b");
     awaitTrack("b", "100");
     assertThat(trackReason("b")).contains("promotion.vip");
-    cluster.f1("b").putRecord(session("k", 1));
-    await().atMost(PATIENCE).until(() -> trackReason("b").endsWith("finished its promotion"));
+    cluster.farmEndpoint("b").putRecord(session("k", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> trackReason("b").endsWith("finished its promotion"));
   }
 
   /** During the network partition, two hosts hold the VIP. */
@@ -177,24 +185,24 @@ class FirstLeaderTest {
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(cluster.node("a")::isReadyForClears);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::isReadyForClears);
 
-    cluster.log.cut("a");
+    cluster.log.isolate("a");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
-    cluster.f1("a").putRecord(session("alone", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    cluster.farmEndpoint("a").putRecord(session("alone", 1));
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").putRecord(session("k", 1));
-    cluster.awaitCount("b", 1);
+    cluster.farmEndpoint("b").putRecord(session("k", 1));
+    cluster.awaitSessionCount("b", 1);
 
     cluster.addresses.get("b").clear();
     cluster.log.refuseTransfers(false);
     cluster.log.heal("a");
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.awaitCounts(2);
+    cluster.awaitSessionCountOnAll(2);
   }
 
   @ParameterizedTest
@@ -204,13 +212,13 @@ class FirstLeaderTest {
       throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
-    cluster.f1("a").putRecord(session("old client", 1));
+    cluster.farmEndpoint("a").putRecord(session("old client", 1));
     cluster.log.elect(firstElected);
     cluster.awaitState("a", NodeState.INGESTING);
 
     cluster.node("b").transfer("b").get();
 
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
     assertStaysLeader("b");
   }
 
@@ -222,7 +230,7 @@ class FirstLeaderTest {
     cluster.electAndAwaitIngest("a");
     await()
         .during(Duration.ofSeconds(1))
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.node("b").status().members().get(0).state() == NodeState.INGESTING);
 
     cluster.addresses.get("a").clear();
@@ -249,16 +257,16 @@ class FirstLeaderTest {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     cluster.log.elect("b");
     awaitTrack("b", "100");
 
     cluster.stop("a");
     cluster.start("a");
-    cluster.awaitCount("a", 1);
-    await().atMost(PATIENCE).until(cluster.node("a")::isReadyForClears);
+    cluster.awaitSessionCount("a", 1);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::isReadyForClears);
     awaitTrack("a", "-254");
-    assertThat(cluster.track("b")).isEqualTo("100");
+    assertThat(cluster.readTrackValue("b")).isEqualTo("100");
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -28,13 +28,13 @@ class FollowVipTest {
   private final Map<String, FileChannel> keepalived = new HashMap<>();
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.follow = true;
   }
 
   @AfterEach
-  void end() throws Exception {
+  void closeCluster() throws Exception {
     cluster.close();
     for (FileChannel fifo : keepalived.values()) {
       fifo.close();
@@ -46,7 +46,7 @@ class FollowVipTest {
     for (String name : List.of("a", "b", "c")) {
       Path fifo = cluster.fifo(name).orElseThrow();
       NotifyFifoTest.createFifo(fifo);
-      keepalived.put(name, NotifyFifoTest.keepalived(fifo));
+      keepalived.put(name, NotifyFifoTest.openAsKeepalived(fifo));
       sendKeepalivedState(name, "BACKUP");
     }
     cluster.startAll();
@@ -61,16 +61,16 @@ class FollowVipTest {
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
     sendKeepalivedState("b", "MASTER");
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("b").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     assertThat(cluster.log.transfers()).containsOnly("b");
-    NodeStatus.AddressStatus shown = cluster.node("b").status().address();
-    assertThat(shown.vip()).isEqualTo("here");
-    assertThat(shown.instances()).containsEntry("VI_1", "MASTER");
-    assertThat(shown.moves()).isEqualTo(1);
+    NodeStatus.AddressStatus addressStatus = cluster.node("b").status().address();
+    assertThat(addressStatus.vip()).isEqualTo("here");
+    assertThat(addressStatus.instances()).containsEntry("VI_1", "MASTER");
+    assertThat(addressStatus.moves()).isEqualTo(1);
   }
 
   /**
@@ -86,7 +86,7 @@ class FollowVipTest {
     cluster.log.refuseTransfers(true);
     sendKeepalivedState("b", "MASTER");
     // Both the current leader and the VIP holder request the leadership transfer.
-    await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
     cluster.awaitState("b", NodeState.INGESTING);
   }
@@ -117,16 +117,16 @@ class FollowVipTest {
     // host for the hold-down time.
     for (int i = 0; i < 3; i++) {
       sendKeepalivedState("a", "BACKUP");
-      await().atMost(PATIENCE).until(() -> vip("a").equals("elsewhere"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("elsewhere"));
       sendKeepalivedState("a", "MASTER");
-      await().atMost(PATIENCE).until(() -> vip("a").equals("here"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("here"));
     }
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
     assertThat(cluster.log.leader()).isEqualTo("b");
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
 
-  private String vip(String name) {
+  private String vipLocation(String name) {
     return cluster.node(name).status().address().vip();
   }
 
@@ -135,9 +135,9 @@ class FollowVipTest {
     cluster.usesNotifyFifo = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
-    assertThat(vip("a")).isEqualTo("unknown");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
+    assertThat(vipLocation("a")).isEqualTo("unknown");
     assertThat(cluster.log.transfers()).isEmpty();
   }
 

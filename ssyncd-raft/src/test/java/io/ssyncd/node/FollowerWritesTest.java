@@ -1,7 +1,7 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -34,7 +34,7 @@ class FollowerWritesTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.materialise =
@@ -46,7 +46,7 @@ class FollowerWritesTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -55,18 +55,18 @@ class FollowerWritesTest {
         new RecentKey(table, Bytes.of(new byte[] {10, 0, 0, (byte) host})), 64, at);
   }
 
-  private ScriptedEndpoint recent(String name) {
+  private ScriptedEndpoint recentEndpoint(String name) {
     return cluster.endpoint(name, Feed.RECENT);
   }
 
-  private void lead() throws Exception {
+  private void startWithLeaderA() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
 
   private void awaitLocalRecordCount(String name, Feed feed, int records) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.endpoint(name, feed).localRecords.size() == records);
   }
 
@@ -79,16 +79,18 @@ class FollowerWritesTest {
 
   @Test
   void standbySyncWritesIngestedRecordsAutomatically() throws Exception {
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
-    recent("a").putRecord(entry("T", 1, 5));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
     for (String follower : List.of("b", "c")) {
       awaitLocalRecordCount(follower, F1, 1);
       awaitLocalRecordCount(follower, Feed.RECENT, 1);
     }
-    recent("a").putRecord(entry("T", 2, 6));
+    recentEndpoint("a").putRecord(entry("T", 2, 6));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     assertThat(standbySyncStatus("b", Feed.RECENT).writes()).isGreaterThan(1);
     assertThat(cluster.node("a").followed().sinks()).as("of the leader").isEmpty();
     assertThat(cluster.node("b").status().warnings())
@@ -97,42 +99,46 @@ class FollowerWritesTest {
 
   @Test
   void refusedRecordsCountAsStandbySyncLag() throws Exception {
-    lead();
-    await().atMost(PATIENCE).until(() -> recent("b").count("wrote") > 0);
-    recent("b").refusal = Reason.TABLE_FULL;
-    recent("b").refusals = 1;
-    recent("a").putRecord(entry("T", 1, 5));
-    await().atMost(PATIENCE).until(() -> sink("b", Feed.RECENT).state().equals("PARTIAL"));
+    startWithLeaderA();
+    await().atMost(AWAIT_TIMEOUT).until(() -> recentEndpoint("b").count("wrote") > 0);
+    recentEndpoint("b").refusal = Reason.TABLE_FULL;
+    recentEndpoint("b").refusals = 1;
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> sinkStatus("b", Feed.RECENT).state().equals("PARTIAL"));
     // Two more writes ensure that the refusal is recorded, because a write starts only after the
     // previous result is recorded.
-    recent("a").putRecord(entry("T", 2, 6));
+    recentEndpoint("a").putRecord(entry("T", 2, 6));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
-    recent("a").putRecord(entry("T", 3, 7));
+    recentEndpoint("a").putRecord(entry("T", 3, 7));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
     assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries()).isEqualTo(3);
 
-    recent("b").refusals = 0;
-    recent("a").putRecord(entry("T", 4, 8));
+    recentEndpoint("b").refusals = 0;
+    recentEndpoint("a").putRecord(entry("T", 4, 8));
     awaitLocalRecordCount("b", Feed.RECENT, 4);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
   }
 
   @Test
   void standbySyncUpdatesLastWriteTimeUsedForTrafficDetection() throws Exception {
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
-    Instant before = sink("b", F1).lastWrite();
-    cluster.f1("a").putRecord(session("l", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    Instant before = sinkStatus("b", F1).lastWrite();
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
     awaitLocalRecordCount("b", F1, 2);
     // A follower uses the last write time to distinguish client traffic in its Pound from its own
     // writes.
-    await().atMost(PATIENCE).until(() -> sink("b", F1).lastWrite().isAfter(before));
-    assertThat(sink("b", F1).state()).isEqualTo("VERIFIED");
+    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).lastWrite().isAfter(before));
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
   }
 
-  private NodeStatus.SinkStatus sink(String name, Feed feed) {
+  private NodeStatus.SinkStatus sinkStatus(String name, Feed feed) {
     return cluster.node(name).status().feeds().stream()
         .filter(each -> each.feed().equals(feed))
         .findFirst()
@@ -142,14 +148,14 @@ class FollowerWritesTest {
 
   @Test
   void promotionWritesNothingAfterStandbySync() throws Exception {
-    lead();
+    startWithLeaderA();
     for (int i = 0; i < 50; i++) {
-      cluster.f1("a").putRecord(session("k" + i, 1));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, 1));
     }
     awaitLocalRecordCount("b", F1, 50);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
     cluster.electAndAwaitIngest("b");
-    ScopeReport report = sink("b", F1).lastReports().get(0);
+    ScopeReport report = sinkStatus("b", F1).lastReports().get(0);
     assertThat(report.applied()).isZero();
     assertThat(report.unchanged()).isEqualTo(50);
   }
@@ -160,16 +166,18 @@ class FollowerWritesTest {
    */
   @Test
   void refillsRecreatedRecentTableImmediately() throws Exception {
-    lead();
-    recent("a").putRecord(entry("T", 1, 5));
-    recent("a").putRecord(entry("U", 1, 5));
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    recentEndpoint("a").putRecord(entry("U", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
-    recent("b").localRecords.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
-    recent("b").orders.clear();
-    recent("b").emptied.set(Set.of(Scope.table("T")));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    recentEndpoint("b").localRecords.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
+    recentEndpoint("b").orders.clear();
+    recentEndpoint("b").emptied.set(Set.of(Scope.table("T")));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    assertThat(recent("b").orders.get(0).scopes()).containsExactly(Scope.table("T"));
+    assertThat(recentEndpoint("b").orders.get(0).scopes()).containsExactly(Scope.table("T"));
     assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries())
         .as("no entry of the log was missed")
         .isZero();
@@ -177,15 +185,17 @@ class FollowerWritesTest {
 
   @Test
   void onlyTheTablesThatChangedAreWritten() throws Exception {
-    lead();
-    recent("a").putRecord(entry("T", 1, 5));
-    recent("a").putRecord(entry("U", 1, 5));
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    recentEndpoint("a").putRecord(entry("U", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
-    int before = recent("b").orders.size();
-    recent("a").putRecord(entry("U", 2, 5));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    int before = recentEndpoint("b").orders.size();
+    recentEndpoint("a").putRecord(entry("U", 2, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 3);
-    assertThat(recent("b").orders.subList(before, recent("b").orders.size()))
+    assertThat(recentEndpoint("b").orders.subList(before, recentEndpoint("b").orders.size()))
         .isNotEmpty()
         .allSatisfy(
             order -> {
@@ -198,11 +208,11 @@ class FollowerWritesTest {
   void skipsFarmWithStandbySyncDisabled() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
-    recent("a").putRecord(entry("T", 1, 5));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
-    assertThat(cluster.f1("b").count("write")).isZero();
+    assertThat(cluster.farmEndpoint("b").count("write")).isZero();
     assertThat(cluster.node("b").followed().sinks())
         .extracting(FollowedSinks.Sink::feed)
         .containsExactly(Feed.RECENT);
@@ -210,17 +220,19 @@ class FollowerWritesTest {
 
   @Test
   void pausesAndWarnsWhenStandbyPoundReceivesTraffic() throws Exception {
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
-    cluster.f1("b").putRecord(session("astray", 2));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
-    long writes = cluster.f1("b").count("write");
-    cluster.f1("a").putRecord(session("l", 3));
+    cluster.farmEndpoint("b").putRecord(session("astray", 2));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    long writes = cluster.farmEndpoint("b").count("write");
+    cluster.farmEndpoint("a").putRecord(session("l", 3));
     awaitLocalRecordCount("c", F1, 2);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", F1).lagEntries() > 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() > 0);
     assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
-    assertThat(cluster.f1("b").count("write")).isEqualTo(writes);
+    assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(writes);
     assertThat(cluster.hasWarning("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 
@@ -228,35 +240,35 @@ class FollowerWritesTest {
   void abortsRunningWriteWhenStandbyPoundReceivesTraffic() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midWriteGate = gate;
+    cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("l", 1));
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
-    cluster.f1("b").putRecord(session("astray", 2));
-    cluster.f1("b").midWriteGate = null;
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.farmEndpoint("b").putRecord(session("astray", 2));
+    cluster.farmEndpoint("b").midWriteGate = null;
     gate.countDown();
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").count("fenced") == 1);
-    WriteOrder order = cluster.f1("b").orders.get(0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
+    WriteOrder order = cluster.farmEndpoint("b").orders.get(0);
     assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
   }
 
   @Test
   void pausesPoundSyncOnFormerLeader() throws Exception {
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
-    recent("a").putRecord(entry("T", 1, 5));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", F1, 1);
-    long writes = cluster.f1("a").count("write");
+    long writes = cluster.farmEndpoint("a").count("write");
     cluster.electAndAwaitIngest("b");
-    cluster.f1("b").putRecord(session("l", 2));
-    recent("b").putRecord(entry("T", 2, 6));
+    cluster.farmEndpoint("b").putRecord(session("l", 2));
+    recentEndpoint("b").putRecord(entry("T", 2, 6));
     // Standby sync resumes at once for xt_recent tables, but stays paused for the former leader's
     // Pound.
     awaitLocalRecordCount("a", Feed.RECENT, 2);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("a", F1).paused() != null);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("a", F1).paused() != null);
     assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
-    assertThat(cluster.f1("a").count("write")).isEqualTo(writes);
+    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(writes);
     awaitLocalRecordCount("c", F1, 2);
     assertThat(cluster.hasWarning("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
   }
@@ -266,13 +278,13 @@ class FollowerWritesTest {
     InetAddress address = InetAddress.getByName("192.0.2.1");
     cluster.vip = List.of(address);
     cluster.addresses.get("a").add(address);
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
     cluster.awaitState("b", NodeState.INGESTING);
-    cluster.f1("b").putRecord(session("l", 2));
+    cluster.farmEndpoint("b").putRecord(session("l", 2));
     awaitLocalRecordCount("a", F1, 2);
   }
 
@@ -280,14 +292,14 @@ class FollowerWritesTest {
   void electionInterruptsRunningStandbySync() throws Exception {
     cluster.startAll();
     // The latch above blocks b's write, like a Pound that never returns its session dump.
-    cluster.f1("b").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
-    cluster.f1("b").gate = null;
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.farmEndpoint("b").gate = null;
     cluster.electAndAwaitIngest("b");
-    assertThat(cluster.f1("b").events)
+    assertThat(cluster.farmEndpoint("b").events)
         .containsSubsequence("write", "interrupted", "write", "wrote");
   }
 
@@ -296,13 +308,15 @@ class FollowerWritesTest {
     InetAddress address = InetAddress.getByName("192.0.2.1");
     cluster.vip = List.of(address);
     cluster.addresses.get("a").add(address);
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
     assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
     assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
@@ -311,21 +325,29 @@ class FollowerWritesTest {
   void memberElectedDuringStandbySyncAbortsItBeforePromotionWrite() throws Exception {
     cluster.startAll();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midWriteGate = gate;
-    cluster.f1("b").ignoresInterrupts = true;
+    cluster.farmEndpoint("b").midWriteGate = gate;
+    cluster.farmEndpoint("b").ignoresInterrupts = true;
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("l", 1));
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.node("b").status().role().equals("leader"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().role().equals("leader"));
     cluster.awaitState("b", NodeState.WRITING);
-    cluster.f1("b").midWriteGate = null;
+    cluster.farmEndpoint("b").midWriteGate = null;
     gate.countDown();
     cluster.awaitState("b", NodeState.INGESTING);
-    assertThat(cluster.f1("b").events).contains("fenced").doesNotContain("TWO WRITES AT ONCE");
-    assertThat(cluster.f1("b").orders.get(cluster.f1("b").orders.size() - 1).routine()).isFalse();
-    assertThat(cluster.f1("b").localRecords).hasSize(2);
+    assertThat(cluster.farmEndpoint("b").events)
+        .contains("fenced")
+        .doesNotContain("TWO WRITES AT ONCE");
+    assertThat(
+            cluster
+                .farmEndpoint("b")
+                .orders
+                .get(cluster.farmEndpoint("b").orders.size() - 1)
+                .routine())
+        .isFalse();
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
   }
 
   @Test
@@ -333,52 +355,55 @@ class FollowerWritesTest {
     cluster.startAll();
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
-    cluster.f1("b").gate = first;
-    cluster.f1("b").ignoresInterrupts = true;
+    cluster.farmEndpoint("b").gate = first;
+    cluster.farmEndpoint("b").ignoresInterrupts = true;
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").writing.get() == 1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
-    cluster.f1("b").failures.set(1);
-    cluster.f1("b").midWriteGate = second;
-    cluster.f1("b").gate = null;
+    cluster.farmEndpoint("b").failures.set(1);
+    cluster.farmEndpoint("b").midWriteGate = second;
+    cluster.farmEndpoint("b").gate = null;
     first.countDown();
 
-    await().atMost(PATIENCE).until(() -> sink("b", F1).failures() == 1);
-    assertThat(sink("b", F1).state()).isEqualTo("WRITING");
-    cluster.f1("b").midWriteGate = null;
+    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).failures() == 1);
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("WRITING");
+    cluster.farmEndpoint("b").midWriteGate = null;
     second.countDown();
     cluster.awaitState("b", NodeState.INGESTING);
-    assertThat(sink("b", F1).state()).isEqualTo("VERIFIED");
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
   }
 
   @Test
   void failedWriteWarnsAndIsRetriedAsFullWrite() throws Exception {
-    lead();
-    recent("a").putRecord(entry("T", 1, 5));
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
-    await().atMost(PATIENCE).until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
-    recent("b").failures.set(1);
-    recent("a").putRecord(entry("T", 2, 5));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    recentEndpoint("b").failures.set(1);
+    recentEndpoint("a").putRecord(entry("T", 2, 5));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    assertThat(recent("b").orders.get(recent("b").orders.size() - 1).scopes()).isEmpty();
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    assertThat(recentEndpoint("b").orders.get(recentEndpoint("b").orders.size() - 1).scopes())
+        .isEmpty();
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
   }
 
   @Test
   void followerWithoutQuorumWritesNothing() throws Exception {
-    lead();
-    cluster.f1("a").putRecord(session("k", 1));
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("c", F1, 1);
-    cluster.log.cut("c");
-    await().atMost(PATIENCE).until(() -> !cluster.node("c").status().quorum());
-    long writes = cluster.f1("c").count("write");
-    cluster.f1("a").putRecord(session("l", 1));
+    cluster.log.isolate("c");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("c").status().quorum());
+    long writes = cluster.farmEndpoint("c").count("write");
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
     awaitLocalRecordCount("b", F1, 2);
-    assertThat(cluster.f1("c").count("write")).isEqualTo(writes);
+    assertThat(cluster.farmEndpoint("c").count("write")).isEqualTo(writes);
     cluster.log.heal("c");
     awaitLocalRecordCount("c", F1, 2);
   }

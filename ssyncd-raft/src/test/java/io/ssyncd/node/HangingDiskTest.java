@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -22,32 +22,32 @@ class HangingDiskTest {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     TestCluster cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
-    Path track = hang(directory.resolve("hangs"));
+    Path track = createBlockingFifo(directory.resolve("hangs"));
     Path file = cluster.trackFile("a");
     Files.createDirectories(file.getParent());
     Files.createSymbolicLink(file.resolveSibling(file.getFileName() + ".stopped"), track);
-    Path fresh = hang(directory.resolve("a").resolve("current.next"));
+    Path fresh = createBlockingFifo(directory.resolve("a").resolve("current.next"));
     try {
       cluster.startAll();
       cluster.log.elect("a");
       cluster.awaitState("a", NodeState.VERIFIED);
       cluster.addresses.get("a").add(vip);
       cluster.awaitState("a", NodeState.INGESTING);
-      assertThat(cluster.track("a")).as("the file").isEmpty();
+      assertThat(cluster.readTrackValue("a")).as("the file").isEmpty();
       assertThat(cluster.node("a").status().address().track())
           .as("what it is to say")
           .isEqualTo(100);
     } finally {
-      try (FileChannel readsTrack = NotifyFifoTest.keepalived(track);
-          FileChannel readsFresh = NotifyFifoTest.keepalived(fresh)) {
+      try (FileChannel readsTrack = NotifyFifoTest.openAsKeepalived(track);
+          FileChannel readsFresh = NotifyFifoTest.openAsKeepalived(fresh)) {
         cluster.close();
         assertThat(List.of(readsTrack, readsFresh)).allMatch(FileChannel::isOpen);
       }
     }
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
   }
 
-  private static Path hang(Path file) throws Exception {
+  private static Path createBlockingFifo(Path file) throws Exception {
     Files.createDirectories(file.getParent());
     NotifyFifoTest.createFifo(file);
     return file;

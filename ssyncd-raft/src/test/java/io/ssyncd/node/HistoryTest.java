@@ -19,25 +19,25 @@ class HistoryTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   @Test
   void everyMemberReportsLogEntryThatCreatedRecord() throws Exception {
     SessionKey key = session("k", 1).key();
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("other", 1));
-    cluster.awaitCounts(2);
-    for (String asked : new String[] {"a", "b", "c"}) {
-      LogHistory history = cluster.node(asked).history(key::equals, 10);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("other", 1));
+    cluster.awaitSessionCountOnAll(2);
+    for (String queriedMember : new String[] {"a", "b", "c"}) {
+      LogHistory history = cluster.node(queriedMember).history(key::equals, 10);
       assertThat(history.from()).isEqualTo(1);
       assertThat(history.records()).hasSize(1);
       RecordHistory record = history.records().get(0);
@@ -45,19 +45,19 @@ class HistoryTest {
       assertThat(record.origin()).isNotNull();
       assertThat(record.certain()).isTrue();
       assertThat(record.changes()).contains(record.origin());
-      assertThat(cluster.node(asked).find(key::equals, 10)).hasSize(1);
+      assertThat(cluster.node(queriedMember).find(key::equals, 10)).hasSize(1);
     }
   }
 
   @Test
   void everyMemberRecordsLeaderChanges() {
     cluster.log.elect("b");
-    for (String asked : new String[] {"a", "b", "c"}) {
+    for (String queriedMember : new String[] {"a", "b", "c"}) {
       await()
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.AWAIT_TIMEOUT)
           .until(
               () -> {
-                LeaderChange newest = cluster.node(asked).leaderChanges().get(0);
+                LeaderChange newest = cluster.node(queriedMember).leaderChanges().get(0);
                 return newest.to().equals("b")
                     && "a".equals(newest.from())
                     && newest.verifiedMs() != null

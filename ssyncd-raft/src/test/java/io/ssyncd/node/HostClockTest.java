@@ -9,14 +9,15 @@ import org.junit.jupiter.api.Test;
 class HostClockTest {
   private static final long HOUR = Duration.ofHours(1).toMillis();
 
-  private long steadyMs = 5_000;
-  private long setMs = 1_700_000_000_000L;
-  private final HostClock clock = new HostClock(() -> steadyMs + setMs, () -> steadyMs * 1_000_000);
+  private long monotonicMs = 5_000;
+  private long wallOffsetMs = 1_700_000_000_000L;
+  private final HostClock clock =
+      new HostClock(() -> monotonicMs + wallOffsetMs, () -> monotonicMs * 1_000_000);
 
   private void advance(long ms) {
     for (long left = ms; left > 0; left -= 1000) {
-      steadyMs += Math.min(left, 1000);
-      assertThat(clock.millis()).isEqualTo(steadyMs + setMs);
+      monotonicMs += Math.min(left, 1000);
+      assertThat(clock.millis()).isEqualTo(monotonicMs + wallOffsetMs);
     }
   }
 
@@ -30,7 +31,7 @@ class HostClockTest {
   @Test
   void gradualCorrectionsAreNotClockSteps() {
     for (int i = 0; i < 3600; i++) {
-      setMs += 1;
+      wallOffsetMs += 1;
       advance(1000);
     }
     assertThat(clock.wasSetForwardWithin(10 * HOUR)).isFalse();
@@ -38,7 +39,7 @@ class HostClockTest {
 
   @Test
   void reportsForwardStepOnlyWithinGivenWindow() {
-    setMs += HOUR;
+    wallOffsetMs += HOUR;
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
     advance(300_000);
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
@@ -50,36 +51,37 @@ class HostClockTest {
 
   @Test
   void reportsBackwardStepUntilClockIsCorrected() {
-    setMs -= HOUR;
+    wallOffsetMs -= HOUR;
     assertThat(clock.behindMillis()).isEqualTo(HOUR);
     assertThat(clock.wasSetForwardWithin(HOUR)).isFalse();
     advance(HOUR);
     assertThat(clock.behindMillis()).isEqualTo(HOUR);
-    setMs += HOUR;
+    wallOffsetMs += HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
   void aClockThatWasAheadAndIsSetRightIsNotBehind() {
-    setMs += HOUR;
+    wallOffsetMs += HOUR;
     advance(1000);
-    setMs -= HOUR;
+    wallOffsetMs -= HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
   void treatsBackwardStepOfMoreThanADayAsCorrection() {
-    setMs -= 25 * HOUR;
+    wallOffsetMs -= 25 * HOUR;
     assertThat(clock.behindMillis()).isZero();
   }
 
   @Test
   void clusterTimeIgnoresAStepAwayFromTheOtherMembers() {
     long rightMs = clock.millis();
-    for (List<Long> peers : List.of(List.of(setMs), List.of(setMs, setMs + 40))) {
+    for (List<Long> peers :
+        List.of(List.of(wallOffsetMs), List.of(wallOffsetMs, wallOffsetMs + 40))) {
       clock.setPeerClocks(peers);
       for (long stepMs : new long[] {HOUR, -2 * HOUR, HOUR}) {
-        setMs += stepMs;
+        wallOffsetMs += stepMs;
         assertThat(clock.clusterMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
       }
       assertThat(clock.errorMillis()).isZero();
@@ -88,26 +90,26 @@ class HostClockTest {
 
   @Test
   void clusterTimeIgnoresAStepOfOneOtherMember() {
-    clock.setPeerClocks(List.of(setMs + HOUR));
+    clock.setPeerClocks(List.of(wallOffsetMs + HOUR));
     assertThat(clock.errorMillis()).isZero();
-    clock.setPeerClocks(List.of(setMs + HOUR, setMs));
+    clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs));
     assertThat(clock.errorMillis()).isZero();
   }
 
   @Test
   void aClockThatStartedWrongIsCorrectedUntilItIsSetRight() {
-    clock.setPeerClocks(List.of(setMs + HOUR, setMs + HOUR));
+    clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
     assertThat(clock.errorMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
 
-    setMs += HOUR;
+    wallOffsetMs += HOUR;
     assertThat(clock.errorMillis()).isZero();
   }
 
   @Test
   void jitterOfTheEstimatesDoesNotChangeTheError() {
-    long rightMs = setMs;
-    setMs += HOUR + 500;
+    long rightMs = wallOffsetMs;
+    wallOffsetMs += HOUR + 500;
     clock.setPeerClocks(List.of(rightMs + 20, rightMs + 20));
     long error = clock.errorMillis();
     clock.setPeerClocks(List.of(rightMs - 20, rightMs - 20));
@@ -117,7 +119,7 @@ class HostClockTest {
   @Test
   void stepsForwardAddUpEvenBeyondTheRememberedNumber() {
     for (int i = 0; i < 40; i++) {
-      setMs += 3_000;
+      wallOffsetMs += 3_000;
       advance(1_000);
       assertThat(clock.forwardStepsWithinMs(0)).isEqualTo(3_000);
     }

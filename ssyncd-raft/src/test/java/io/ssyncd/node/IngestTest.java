@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -26,19 +26,19 @@ class IngestTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
-  private ScriptedEndpoint leader() throws Exception {
+  private ScriptedEndpoint startLeaderAndGetPound() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    return cluster.f1("a");
+    return cluster.farmEndpoint("a");
   }
 
   private List<Entry.Batch> batches() throws Exception {
@@ -53,10 +53,10 @@ class IngestTest {
 
   @Test
   void coalescesChangesPerKeyWhileBatchIsInFlight() throws Exception {
-    ScriptedEndpoint pound = leader();
-    cluster.log.hold("a");
+    ScriptedEndpoint pound = startLeaderAndGetPound();
+    cluster.log.holdProposals("a");
     pound.putRecord(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 1000; i++) {
       pound.putRecord(session("k" + i % 10, i));
     }
@@ -64,20 +64,22 @@ class IngestTest {
     assertThat(cluster.log.heldProposalCount("a")).isEqualTo(1);
     assertThat(cluster.node("a").status().queues())
         .contains(new NodeStatus.QueueStatus("intake http f1", 10, FeedIntake.MAX_KEYS, 0));
-    cluster.log.release("a");
-    cluster.awaitCounts(10);
+    cluster.log.releaseProposals("a");
+    cluster.awaitSessionCountOnAll(10);
     assertThat(batches()).extracting(batch -> batch.mutations().size()).containsExactly(1, 10);
     assertThat(cluster.node("b").table().get(session("k9", 0).key())).isEqualTo(session("k9", 999));
   }
 
   @Test
   void batchRetriedAfterLostResponseIsAppliedOnce() throws Exception {
-    ScriptedEndpoint pound = leader();
+    ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.dropResponses("a", 3);
     pound.putRecord(session("k", 1));
-    await().atMost(PATIENCE).until(() -> cluster.node("a").status().queues().get(0).depth() == 0);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.node("a").status().queues().get(0).depth() == 0);
     pound.putRecord(session("l", 1));
-    cluster.awaitCounts(2);
+    cluster.awaitSessionCountOnAll(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
     assertThat(cluster.node("a").ingestCounters().duplicates()).isEqualTo(1);
     assertThat(cluster.node("a").ingestCounters().mutations()).isEqualTo(2);
@@ -85,22 +87,22 @@ class IngestTest {
 
   @Test
   void aBatchThatWasLostIsProposedAgain() throws Exception {
-    ScriptedEndpoint pound = leader();
+    ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.loseProposals("a", 3);
     pound.putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
     assertThat(cluster.node("a").ingestCounters().retries()).isEqualTo(3);
   }
 
   @Test
   void recordLimitDropsNewRecordsButAllowsUpdates() throws Exception {
     cluster.limits = new NodeConfig.Limits(3, 10);
-    ScriptedEndpoint pound = leader();
+    ScriptedEndpoint pound = startLeaderAndGetPound();
     for (int i = 0; i < 5; i++) {
       pound.putRecord(session("k" + i, 1));
     }
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(cluster.node("a").status().queues())
@@ -115,33 +117,33 @@ class IngestTest {
                         }));
     pound.putRecord(session("k0", 2));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isTrue();
     // Once the record count falls below the limit, the leader requests a resync to recover the
     // dropped records.
     pound.deleteRecord(session("k1", 0).key());
     pound.deleteRecord(session("k2", 0).key());
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> pound.count("resync") > 0 && cluster.node("a").table().count(Kind.HTTP) == 3);
   }
 
   @Test
   void busyFarmDoesNotStarveOtherFarms() throws Exception {
     cluster.feeds = List.of(F1, F2);
-    ScriptedEndpoint busy = leader();
-    cluster.log.hold("a");
+    ScriptedEndpoint busy = startLeaderAndGetPound();
+    cluster.log.holdProposals("a");
     busy.putRecord(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 20_000; i++) {
       busy.putRecord(session("k" + i, i));
     }
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "quiet", 1));
-    cluster.log.release("a");
-    cluster.awaitCounts(20_002);
+    cluster.log.releaseProposals("a");
+    cluster.awaitSessionCountOnAll(20_002);
     List<Entry.Batch> all = batches();
     int with =
         (int)
@@ -159,7 +161,7 @@ class IngestTest {
   void randomChangesConvergeOnAllMembers() throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
-    ScriptedEndpoint pound = leader();
+    ScriptedEndpoint pound = startLeaderAndGetPound();
     for (int i = 0; i < 5_000; i++) {
       HttpSession session = session("k" + random.nextInt(300), i);
       if (random.nextInt(4) == 0) {
@@ -175,7 +177,7 @@ class IngestTest {
       }
     }
     await("-Dssyncd.seed=" + seed)
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> {
               for (SyncNode node : cluster.nodes.values()) {
@@ -193,16 +195,16 @@ class IngestTest {
 
   @Test
   void clearRemovesEarlierChangesAndKeepsLaterOnes() throws Exception {
-    ScriptedEndpoint pound = leader();
-    cluster.log.hold("a");
+    ScriptedEndpoint pound = startLeaderAndGetPound();
+    cluster.log.holdProposals("a");
     pound.putRecord(session("first", 1));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     pound.putRecord(session("before", 1));
     pound.intake.offer(new Mutation.ClearScope(scopeOfF1()));
     pound.putRecord(session("after", 1));
-    cluster.log.release("a");
+    cluster.log.releaseProposals("a");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.node("b").table().get(session("after", 0).key()) != null

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,23 +34,23 @@ class LeadersClockTest {
   private static final long SEEN_MS = 1_800_000_000_000L;
 
   private static final int ENTRIES = 1_200;
-  private static final Feed OTHERS = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
+  private static final Feed CUSTOM_FEED = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
 
   @TempDir Path directory;
   TestCluster cluster;
   private final AtomicInteger probes = new AtomicInteger(20_000);
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
-    cluster.feeds = List.of(Feed.RECENT, OTHERS);
+    cluster.feeds = List.of(Feed.RECENT, CUSTOM_FEED);
     cluster.materialise =
         new NodeConfig.Materialise(
             Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
     cluster.log.setClockOffset("a", Duration.ofMillis(AHEAD_MS));
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    awaitKnown("a", AHEAD_MS, SEEN_MS, List.of("b", "c"));
+    awaitClockOffsetApplied("a", AHEAD_MS, SEEN_MS, List.of("b", "c"));
     assertThat(cluster.hasWarning("b", WarningCode.CLOCK_OFFSET)).isTrue();
   }
 
@@ -58,23 +58,24 @@ class LeadersClockTest {
    * Adds probe entries until the followers correct for the leader's clock offset. Until they know
    * which member ingests, they use timestamps unchanged.
    */
-  private void awaitKnown(String leader, long aheadMs, long seenMs, List<String> others) {
+  private void awaitClockOffsetApplied(
+      String leader, long aheadMs, long seenMs, List<String> others) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               recent(leader).putRecord(entry(probes.incrementAndGet(), seenMs + aheadMs));
-              return others.stream().allMatch(name -> holdsAnyOf(name, seenMs));
+              return others.stream().allMatch(name -> hasEntryLastSeenAt(name, seenMs));
             });
   }
 
-  private boolean holdsAnyOf(String name, long seenMs) {
+  private boolean hasEntryLastSeenAt(String name, long seenMs) {
     return recent(name).localRecords.values().stream()
         .anyMatch(each -> ((RecentEntry) each).lastSeenMs() == seenMs);
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -87,40 +88,42 @@ class LeadersClockTest {
     return cluster.endpoint(name, Feed.RECENT);
   }
 
-  private long inTheKernelOf(String name, RecentEntry entry) {
+  private long kernelLastSeenMs(String name, RecentEntry entry) {
     RecentEntry held = (RecentEntry) recent(name).localRecords.get(entry.key());
     return held == null ? 0 : held.lastSeenMs();
   }
 
-  private void awaitInTheKernelOf(String name, RecentEntry entry) {
-    if (inTheKernelOf(name, entry) == 0) {
-      await().atMost(PATIENCE).until(() -> inTheKernelOf(name, entry) != 0);
+  private void awaitEntryInKernel(String name, RecentEntry entry) {
+    if (kernelLastSeenMs(name, entry) == 0) {
+      await().atMost(AWAIT_TIMEOUT).until(() -> kernelLastSeenMs(name, entry) != 0);
     }
   }
 
-  private long inTheTableOf(String name, RecentEntry entry) {
+  private long replicatedLastSeenMs(String name, RecentEntry entry) {
     RecentEntry held = (RecentEntry) cluster.node(name).table().get(entry.key());
     return Objects.requireNonNull(held).lastSeenMs();
   }
 
-  private void seenByTheLeader() {
+  private void addEntriesOnLeaderAndAwaitSync() {
     for (int i = 0; i < ENTRIES; i++) {
       recent("a").putRecord(entry(i, SEEN_MS + AHEAD_MS));
     }
     for (String name : List.of("b", "c")) {
       for (int i = 0; i < ENTRIES; i++) {
-        awaitInTheKernelOf(name, entry(i, 0));
+        awaitEntryInKernel(name, entry(i, 0));
       }
     }
   }
 
   @Test
   void followersPreserveEntryAgeDespiteLeaderClockOffset() {
-    seenByTheLeader();
+    addEntriesOnLeaderAndAwaitSync();
     RecentEntry written = (RecentEntry) recent("b").localRecords.get(entry(7, 0).key());
 
     assertThat(written).isEqualTo(entry(7, SEEN_MS));
-    assertThat(inTheTableOf("b", written)).as("as replicated").isEqualTo(SEEN_MS + AHEAD_MS);
+    assertThat(replicatedLastSeenMs("b", written))
+        .as("as replicated")
+        .isEqualTo(SEEN_MS + AHEAD_MS);
   }
 
   /**
@@ -131,37 +134,41 @@ class LeadersClockTest {
   void newLeaderRebasesTimestampsOfAllRecordKindsOnce() {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "m"), Bytes.utf8("k"));
     cluster
-        .endpoint("a", OTHERS)
+        .endpoint("a", CUSTOM_FEED)
         .putRecord(new OpaqueRecord(key, SEEN_MS + AHEAD_MS, Bytes.utf8("v")));
     recent("a").putRecord(entry(1, SEEN_MS + AHEAD_MS));
-    await().atMost(PATIENCE).until(() -> cluster.node("b").table().get(key) != null);
-    awaitInTheKernelOf("b", entry(1, 0));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").table().get(key) != null);
+    awaitEntryInKernel("b", entry(1, 0));
 
     cluster.electAndAwaitIngest("b");
 
-    await().atMost(PATIENCE).until(() -> cluster.node("b").table().get(key).usedMs() == SEEN_MS);
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("b", OTHERS).ingesting());
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.node("b").table().get(key).usedMs() == SEEN_MS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("b", CUSTOM_FEED).ingesting());
     assertThat(cluster.node("b").table().get(key).usedMs()).isEqualTo(SEEN_MS);
-    assertThat(inTheTableOf("b", entry(1, 0))).isEqualTo(SEEN_MS);
+    assertThat(replicatedLastSeenMs("b", entry(1, 0))).isEqualTo(SEEN_MS);
   }
 
   @Test
   void newLeaderRebasesTimestampsToItsClockBeforeIngesting() {
-    seenByTheLeader();
+    addEntriesOnLeaderAndAwaitSync();
     cluster.electAndAwaitIngest("b");
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> inTheTableOf(name, entry(7, 0)) == SEEN_MS);
-      await().atMost(PATIENCE).until(() -> inTheTableOf(name, entry(ENTRIES - 1, 0)) == SEEN_MS);
+      await().atMost(AWAIT_TIMEOUT).until(() -> replicatedLastSeenMs(name, entry(7, 0)) == SEEN_MS);
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> replicatedLastSeenMs(name, entry(ENTRIES - 1, 0)) == SEEN_MS);
     }
-    assertThat(inTheKernelOf("b", entry(7, 0))).isEqualTo(SEEN_MS);
+    assertThat(kernelLastSeenMs("b", entry(7, 0))).isEqualTo(SEEN_MS);
 
     // Member c must use b's timestamps unchanged, although the clock of former leader a is still
     // ahead.
-    awaitKnown("b", 0, SEEN_MS + 5, List.of("c"));
+    awaitClockOffsetApplied("b", 0, SEEN_MS + 5, List.of("c"));
     recent("b").putRecord(entry(5_000, SEEN_MS + 9));
-    awaitInTheKernelOf("c", entry(5_000, 0));
+    awaitEntryInKernel("c", entry(5_000, 0));
     cluster.electAndAwaitIngest("c");
-    assertThat(inTheKernelOf("c", entry(5_000, 0))).isEqualTo(SEEN_MS + 9);
-    assertThat(inTheTableOf("c", entry(7, 0))).isEqualTo(SEEN_MS);
+    assertThat(kernelLastSeenMs("c", entry(5_000, 0))).isEqualTo(SEEN_MS + 9);
+    assertThat(replicatedLastSeenMs("c", entry(7, 0))).isEqualTo(SEEN_MS);
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -30,7 +30,7 @@ class MissingSessionEventsTest {
   TestCluster cluster;
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -43,28 +43,28 @@ class MissingSessionEventsTest {
   void leaderHandsOverWhenPoundSendsNoSessionEvents() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
-    cluster.f1("a").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.farmEndpoint("a").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
     String successor = cluster.log.leader();
     cluster.awaitState(successor, NodeState.INGESTING);
     cluster.awaitState("a", NodeState.FOLLOWER);
-    cluster.f1(successor).putRecord(session("l", 1));
-    cluster.awaitCounts(2);
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    cluster.farmEndpoint(successor).putRecord(session("l", 1));
+    cluster.awaitSessionCountOnAll(2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).containsExactly(successor);
   }
 
   @Test
   void memberWithoutPoundOrSessionEventsIsNotChosenAsSuccessor() throws Exception {
     start("a", "b", "c", "d");
-    cluster.f1("b").sendsNoEvents = true;
-    cluster.f1("d").unreachable = true;
+    cluster.farmEndpoint("b").sendsNoEvents = true;
+    cluster.farmEndpoint("d").unreachable = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
     awaitPublishedHealth("d", health -> health.problems().containsValue(Problem.AWAY));
-    cluster.f1("a").sendsNoEvents = true;
+    cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("c", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("c");
   }
@@ -72,16 +72,16 @@ class MissingSessionEventsTest {
   @Test
   void leaderStaysAndWarnsWhenNoPoundSendsSessionEvents() throws Exception {
     start("a", "b", "w");
-    cluster.f1("b").sendsNoEvents = true;
+    cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
-    cluster.f1("a").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     assertThat(cluster.log.transfers()).isEmpty();
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
-    cluster.f1("b").sendsNoEvents = false;
+    cluster.farmEndpoint("b").sendsNoEvents = false;
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
@@ -91,11 +91,11 @@ class MissingSessionEventsTest {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     cluster.log.refuseTransfers(true);
-    cluster.f1("a").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
+    cluster.farmEndpoint("a").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
     assertThat(cluster.hasWarning("a", WarningCode.DEAF_LEADS)).isTrue();
     cluster.log.refuseTransfers(false);
-    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
   }
 
   @Test
@@ -108,11 +108,11 @@ class MissingSessionEventsTest {
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
     awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.AWAY));
-    cluster.f1("a").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    cluster.farmEndpoint("a").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.endpoint("a", F2).unreachable = true;
-    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.log.leader()));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
   }
 
   @Test
@@ -124,8 +124,8 @@ class MissingSessionEventsTest {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    cluster.farmEndpoint("a").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -139,12 +139,12 @@ class MissingSessionEventsTest {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").sendsNoEvents = true;
+    cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.log.transfers()).containsExactly("b");
-    cluster.f1("a").sendsNoEvents = false;
+    cluster.farmEndpoint("a").sendsNoEvents = false;
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b", "a");
   }
@@ -152,7 +152,7 @@ class MissingSessionEventsTest {
   @Test
   void manualHandoverPicksMemberThatReceivesSessionEvents() throws Exception {
     start("a", "b", "c");
-    cluster.f1("b").sendsNoEvents = true;
+    cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
     cluster.node("a").transfer(null).get();
@@ -166,7 +166,7 @@ class MissingSessionEventsTest {
   @Test
   void refusesHandoverToMemberThatCannotServe() throws Exception {
     start("a", "b");
-    cluster.f1("b").unreachable = true;
+    cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
     assertThatExceptionOfType(ExecutionException.class)
@@ -182,7 +182,7 @@ class MissingSessionEventsTest {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();
-    cluster.f1("b").unreachable = true;
+    cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
     cluster.node("a").transfer(null).get();
@@ -196,15 +196,15 @@ class MissingSessionEventsTest {
   @Test
   void ranksSuccessorsBySessionEventHealthThenLogProgress() throws Exception {
     start("a", "b", "c");
-    cluster.f1("c").sendsNoEvents = true;
+    cluster.farmEndpoint("c").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.DEAF));
-    await().atMost(PATIENCE).until(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
-    cluster.f1("c").sendsNoEvents = false;
+    await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
+    cluster.farmEndpoint("c").sendsNoEvents = false;
     awaitPublishedHealth("c", health -> !health.problems().containsValue(Problem.DEAF));
-    cluster.log.cut("b");
-    cluster.f1("a").putRecord(session("k", 1));
-    await().atMost(PATIENCE).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
   }
 
   /** Sorts the named members by leader a's successor preference, least preferred first. */
@@ -219,14 +219,16 @@ class MissingSessionEventsTest {
   /**
    * Waits until the farm health in the member's published status message satisfies the predicate.
    */
-  private void awaitPublishedHealth(String member, Predicate<FarmHealth> what) {
+  private void awaitPublishedHealth(String member, Predicate<FarmHealth> condition) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.logs.get("a").members().stream()
                     .filter(known -> known.name().equals(member))
                     .map(known -> MemberStatusCodec.decode(known.notice()))
-                    .anyMatch(notice -> notice != null && what.test(notice.health())));
+                    .anyMatch(
+                        statusMessage ->
+                            statusMessage != null && condition.test(statusMessage.health())));
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -26,20 +26,20 @@ class NodeCloseTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   private void assertClosed(String name) throws Exception {
-    ScriptedEndpoint pound = cluster.f1(name);
+    ScriptedEndpoint pound = cluster.farmEndpoint(name);
     assertThat(pound.ingesting()).isFalse();
     assertThat(pound.events).endsWith("close");
-    assertThat(cluster.track(name)).isEqualTo("0");
+    assertThat(cluster.readTrackValue(name)).isEqualTo("0");
     DataDirectory.open(directory.resolve(name), "loopback", name, false).close();
   }
 
@@ -53,12 +53,12 @@ class NodeCloseTest {
   @Test
   void closeReleasesResourcesOfNewlyElectedLeader() throws Exception {
     cluster.startAll();
-    cluster.log.hold("a");
+    cluster.log.holdProposals("a");
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.ELECTED);
     cluster.stop("a");
     assertClosed("a");
-    assertThat(cluster.f1("a").events).containsExactly("close");
+    assertThat(cluster.farmEndpoint("a").events).containsExactly("close");
   }
 
   @Test
@@ -66,10 +66,10 @@ class NodeCloseTest {
     cluster.hosts.get("a").prepare(F1).gate = new CountDownLatch(1);
     cluster.startAll();
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").count("write") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("write") == 1);
     cluster.stop("a");
     assertClosed("a");
-    assertThat(cluster.f1("a").events).containsExactly("write", "interrupted", "close");
+    assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "interrupted", "close");
   }
 
   @Test
@@ -78,23 +78,23 @@ class NodeCloseTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.loseProposals("a", 3);
     for (int i = 0; i < 100; i++) {
-      cluster.f1("a").putRecord(session("k" + i, i));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, i));
     }
     cluster.stop("a");
     assertClosed("a");
     // Both followers are ready, so either can be the successor.
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(cluster.log::leader, name -> "b".equals(name) || "c".equals(name));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
-    cluster.awaitCounts(100);
+    cluster.awaitSessionCountOnAll(100);
   }
 
   @Test
   void closeCompletesWithoutQuorum() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.log.cut("a");
+    cluster.log.isolate("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.stop("a");
     assertClosed("a");
@@ -103,11 +103,11 @@ class NodeCloseTest {
   @Test
   void closeFailsPendingCommand() throws Exception {
     cluster.startAll();
-    cluster.log.cut("a");
+    cluster.log.isolate("a");
     var unanswered = cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null));
     cluster.stop("a");
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> unanswered.get(PATIENCE.toSeconds(), TimeUnit.SECONDS))
+        .isThrownBy(() -> unanswered.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS))
         .withCauseInstanceOf(LogUnavailableException.class);
   }
 
@@ -115,17 +115,17 @@ class NodeCloseTest {
   void closeWaitsForJustStoppedFeedToClose() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    ScriptedEndpoint pound = cluster.f1("a");
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
     CountDownLatch slow = new CountDownLatch(1);
     pound.closeGate = slow;
     cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> pound.count("closing") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("closing") == 1);
     SyncNode node = cluster.node("a");
     Thread closing = new Thread(node::close);
     closing.start();
-    await().during(java.time.Duration.ofMillis(300)).atMost(PATIENCE).until(closing::isAlive);
+    await().during(java.time.Duration.ofMillis(300)).atMost(AWAIT_TIMEOUT).until(closing::isAlive);
     slow.countDown();
-    closing.join(PATIENCE.toMillis());
+    closing.join(AWAIT_TIMEOUT.toMillis());
     assertThat(closing.isAlive()).isFalse();
     assertThat(pound.events).endsWith("close");
   }
@@ -156,7 +156,7 @@ class NodeCloseTest {
     cluster.logs.get("a").halt("the disk is full");
     assertThat(cluster.node("a").halted().get(10, TimeUnit.SECONDS)).isEqualTo("the disk is full");
     cluster.awaitState("a", NodeState.FOLLOWER);
-    assertThat(cluster.f1("a").ingesting()).isFalse();
+    assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.hasWarning("a", WarningCode.HALTED)).isTrue();
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -12,29 +12,29 @@ import org.junit.jupiter.api.Test;
 
 /** Tests configuration changes that are applied to a running member. */
 class NodeReconfigurationTest extends PromotionFixture {
-  private void exchange(String name, boolean again) {
+  private void reloadConfig(String name, boolean reopenFarmF1) {
     SyncNode node = cluster.node(name);
-    node.exchange(cluster.config(name), node.kinds(), feed -> again && feed.equals(F1));
+    node.exchange(cluster.config(name), node.kinds(), feed -> reopenFarmF1 && feed.equals(F1));
   }
 
   @Test
   void reloadReopensChangedFarmAndIngestsAddedFarm() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.feeds = List.of(F1, F2);
-    exchange("a", true);
-    await().atMost(PATIENCE).until(() -> cluster.hosts.get("a").count(F1) == 2);
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").localRecords.size() == 3);
+    reloadConfig("a", true);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hosts.get("a").count(F1) == 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 3);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.node("a").wantedFeeds()).containsExactly(F1, F2);
 
-    cluster.f1("a").putRecord(session("new", 5_000));
+    cluster.farmEndpoint("a").putRecord(session("new", 5_000));
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "other", 5_000));
-    cluster.awaitCounts(5);
+    cluster.awaitSessionCountOnAll(5);
 
     cluster.feeds = List.of(F2);
-    exchange("a", false);
+    reloadConfig("a", false);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.node("a").status().feeds().stream()
@@ -46,12 +46,12 @@ class NodeReconfigurationTest extends PromotionFixture {
   void reloadCanRaiseReachedRecordLimit() throws Exception {
     cluster.limits = new NodeConfig.Limits(1, 1);
     startWithSessionsOnLeaderA(1);
-    cluster.f1("a").putRecord(session("refused", 5_000));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.TABLE_FULL));
+    cluster.farmEndpoint("a").putRecord(session("refused", 5_000));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.TABLE_FULL));
 
     cluster.limits = new NodeConfig.Limits(10, 10);
-    exchange("a", false);
-    cluster.awaitCounts(2);
+    reloadConfig("a", false);
+    cluster.awaitSessionCountOnAll(2);
     assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isFalse();
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -37,22 +37,22 @@ class OperatorTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
-  private void lead() throws Exception {
+  private void startLeaderWithTwoSessions() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("l", 2));
-    cluster.awaitCounts(2);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 2));
+    cluster.awaitSessionCountOnAll(2);
   }
 
   private WriteReport write(String node, Set<Kind> kinds, @Nullable Scope scope) throws Exception {
@@ -65,14 +65,14 @@ class OperatorTest {
 
   @Test
   void manualWriteOnFollowerRestoresRecordsAndReportsCounts() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
     assertThat(report.result()).isEqualTo(Result.OK);
     assertThat(report.scopes()).extracting(ScopeReport::applied).containsExactly(2L);
     assertThat(report.index()).isPositive();
     assertThat(report.stateAgeMs()).isZero();
     assertThat(report.epoch()).isEqualTo(cluster.node("a").table().epoch());
-    assertThat(cluster.f1("b").localRecords).hasSize(2);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
     WriteReport second = write("b", Set.of(Kind.HTTP), Scope.farm("f1"));
     assertThat(second.scopes()).extracting(ScopeReport::unchanged).containsExactly(2L);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
@@ -80,17 +80,17 @@ class OperatorTest {
 
   @Test
   void aDryRunWritesNothing() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, true, false, false));
     assertThat(report.result()).isEqualTo(Result.OK);
     assertThat(report.dryRun()).isTrue();
-    assertThat(cluster.f1("b").localRecords).isEmpty();
+    assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("IDLE");
   }
 
   @Test
   void thePoundOfTheIngestingLeaderIsNotWrittenWithoutForce() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
     assertThat(refused.result().word()).isEqualTo("refused");
@@ -107,10 +107,10 @@ class OperatorTest {
 
   @Test
   void refusedRecordsAndFailingSinksMakeAPartialWrite() throws Exception {
-    lead();
-    cluster.f1("b").refusals = 1;
+    startLeaderWithTwoSessions();
+    cluster.farmEndpoint("b").refusals = 1;
     assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.PARTIAL);
-    cluster.f1("b").unreachable = true;
+    cluster.farmEndpoint("b").unreachable = true;
     WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
     assertThat(report.result()).isEqualTo(Result.PARTIAL);
     assertThat(report.errors()).singleElement().asString().contains("http f1");
@@ -119,7 +119,7 @@ class OperatorTest {
 
   @Test
   void rejectsWriteOfUnknownFarmOrTable() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     assertThat(write("b", Set.of(Kind.HTTP), Scope.farm("f9")).result()).isEqualTo(Result.REFUSED);
     assertThat(write("b", Set.of(Kind.RECENT), Scope.table("t")).errors().get(0))
         .contains("recent t");
@@ -129,25 +129,25 @@ class OperatorTest {
 
   @Test
   void withoutAMajorityOnlyTheLastKnownStateIsWritten() throws Exception {
-    lead();
-    WriteRequest look = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
-    await().atMost(PATIENCE).until(() -> write("b", look).stateAgeMs() < 60_000);
-    cluster.log.cut("b");
+    startLeaderWithTwoSessions();
+    WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
+    await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
+    cluster.log.isolate("b");
     WriteReport report = write("b", Set.of(Kind.HTTP), null);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors().get(0)).contains("could not confirm");
-    assertThat(cluster.f1("b").localRecords).isEmpty();
+    assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
     WriteReport known = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
     assertThat(known.result()).isEqualTo(Result.OK);
     assertThat(known.lastKnown()).isTrue();
     assertThat(known.stateAgeMs()).isBetween(0L, 60_000L);
-    assertThat(cluster.f1("b").localRecords).hasSize(2);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
     WriteReport all =
         write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
     assertThat(all.result()).isEqualTo(Result.OK);
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
     cluster.log.heal("b");
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("0"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("0"));
   }
 
   /**
@@ -157,9 +157,9 @@ class OperatorTest {
   @Test
   void partialLastKnownStateWriteDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
-    lead();
-    cluster.log.cut("b");
-    await().atMost(PATIENCE).until(() -> !cluster.node("b").status().quorum());
+    startLeaderWithTwoSessions();
+    cluster.log.isolate("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("b").status().quorum());
     for (Scope part : new Scope[] {null, Scope.farm("f1")}) {
       WriteRequest http = new WriteRequest(Set.of(Kind.HTTP), part, false, true, false);
       assertThat(write("b", http).result()).isEqualTo(Result.OK);
@@ -167,11 +167,11 @@ class OperatorTest {
     // The track file reason mentions the deadline only while some replicated records are still
     // unwritten.
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> cluster.node("b").status().address().trackWhy().contains("promotion.deadline"));
     write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
   }
 
   /**
@@ -180,42 +180,42 @@ class OperatorTest {
   @Test
   void memberWithoutSnapshotRefusesLastKnownStateWrite() throws Exception {
     cluster.start("a");
-    await().atMost(PATIENCE).until(() -> !cluster.node("a").status().feeds().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("a").status().feeds().isEmpty());
     WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
 
     WriteReport report = write("a", all);
 
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors()).singleElement().asString().contains("has no snapshot");
-    assertThat(cluster.f1("a").events).doesNotContain("write");
-    assertThat(cluster.track("a")).isEqualTo("0");
+    assertThat(cluster.farmEndpoint("a").events).doesNotContain("write");
+    assertThat(cluster.readTrackValue("a")).isEqualTo("0");
   }
 
   @Test
   void lastKnownStateWriteIsPartialIfRestartLostAppliedEntries() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
     Files.writeString(directory.resolve("b").resolve("current"), (held + 1000) + "\n");
     cluster.start("b");
-    cluster.awaitCount("b", 2);
+    cluster.awaitSessionCount("b", 2);
 
     WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
 
     assertThat(report.result()).isEqualTo(Result.PARTIAL);
     assertThat(report.errors()).singleElement().asString().contains("entry " + (held + 1000));
-    assertThat(cluster.f1("b").localRecords).hasSize(2);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
   }
 
   @Test
   void manualWriteStopsOnLeadershipLossAndReportsProgress() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("a").midWriteGate = gate;
-    cluster.f1("a").localRecords.clear();
+    cluster.farmEndpoint("a").midWriteGate = gate;
+    cluster.farmEndpoint("a").localRecords.clear();
     CompletableFuture<WriteReport> written =
         cluster.node("a").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, true));
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").localRecords.size() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
 
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
@@ -225,56 +225,57 @@ class OperatorTest {
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors()).singleElement().asString().contains("http f1: stopped after 1");
     assertThat(report.notes()).singleElement().asString().contains("new leader epoch");
-    assertThat(cluster.f1("a").localRecords).hasSize(1);
+    assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
     assertThat(cluster.node("a").status().feeds().get(0).sink().lastError()).contains("after 1");
-    assertThat(cluster.f1("b").localRecords).hasSize(2);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
     assertThat(write("a", Set.of(Kind.HTTP), null).scopes().get(0).applied()).isEqualTo(1);
   }
 
   @Test
   void manualWriteAndPromotionWriteNeverOverlap() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").gate = gate;
+    cluster.farmEndpoint("b").gate = gate;
     CompletableFuture<WriteReport> first =
         cluster.node("b").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false));
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").count("write") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("write") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
     gate.countDown();
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(first.get().result()).isEqualTo(Result.OK);
-    assertThat(cluster.f1("b").events).containsExactly("write", "wrote", "write", "wrote", "start");
+    assertThat(cluster.farmEndpoint("b").events)
+        .containsExactly("write", "wrote", "write", "wrote", "start");
   }
 
   @Test
   void aStartedFeedIsOpenedOnAllMembersAndIngestedByTheLeader() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
       assertThat(cluster.endpoint(name, F2)).isNotNull();
     }
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("a", F2).ingesting());
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).ingesting());
     assertThat(cluster.endpoint("a", F2).events).containsExactly("write", "wrote", "start");
     assertThat(cluster.endpoint("b", F2).ingesting()).isFalse();
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
     // The next leader also ingests the newly started farm.
     cluster.electAndAwaitIngest("c");
     assertThat(cluster.endpoint("c", F2).localRecords).hasSize(1);
     cluster.node("b").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.endpoint(name, F2).count("close") == 1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint(name, F2).count("close") == 1);
     }
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.node("c").status().state()).isEqualTo(NodeState.INGESTING);
   }
 
   @Test
   void aStoppedFeedOfTheConfigurationStaysStoppedOverARestart() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").count("close") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("close") == 1);
     NodeStatus.FeedStatus shown =
         cluster.node("a").status().feeds().stream()
             .filter(feed -> feed.feed().equals(F1))
@@ -283,56 +284,61 @@ class OperatorTest {
     assertThat(shown.started()).isFalse();
     cluster.stop("c");
     cluster.start("c");
-    cluster.awaitCount("c", 2);
+    cluster.awaitSessionCount("c", 2);
     await()
-        .atMost(PATIENCE)
-        .until(() -> cluster.hosts.get("c").count(F1) == 1 || cluster.f1("c").count("close") == 1);
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.hosts.get("c").count(F1) == 1
+                    || cluster.farmEndpoint("c").count("close") == 1);
     cluster.node("b").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").ingesting());
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").ingesting());
     assertThat(cluster.hosts.get("a").count(F1)).isEqualTo(2);
   }
 
   @Test
   void failureOfFeedStartedLaterDoesNotStopLeaderIngest() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
       host.prepare(F2).unreachable = true;
     }
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
-    assertThat(cluster.track("a")).isEqualTo("100");
-    assertThat(cluster.f1("a").ingesting()).isTrue();
+    assertThat(cluster.readTrackValue("a")).isEqualTo("100");
+    assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
     cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
   }
 
   @Test
   void feedThatCannotBeOpenedWarnsWithoutStoppingOthers() throws Exception {
     cluster.hosts.get("a").refused = F2;
-    lead();
+    startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
     // Farm f1 is ingested either by member a or by a healthier member that has taken over.
     await()
-        .atMost(PATIENCE)
-        .until(() -> cluster.hosts.keySet().stream().anyMatch(n -> cluster.f1(n).ingesting()));
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.hosts.keySet().stream().anyMatch(n -> cluster.farmEndpoint(n).ingesting()));
     assertThat(cluster.endpoint("b", F2)).isNotNull();
   }
 
   @Test
   void aCommandIsAppliedOnceHoweverOftenItWasProposed() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     cluster.log.loseProposals("b", 2);
     cluster.log.dropResponses("b", 2);
     cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
     assertThat(cluster.node("b").table().count(Kind.HTTP)).isZero();
-    cluster.awaitCounts(0);
+    cluster.awaitSessionCountOnAll(0);
   }
 
   @Test
   void aCommandOnAClosedNodeFails() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     SyncNode b = cluster.node("b");
     cluster.stop("b");
     assertThatExceptionOfType(ExecutionException.class)
@@ -347,62 +353,64 @@ class OperatorTest {
 
   @Test
   void clearRemovesSessionsFromProxyOfEveryMember() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     write("b", Set.of(Kind.HTTP), null);
 
     assertThat(clear("b")).containsExactly(Map.entry(Scope.farm("f1"), 2));
 
-    cluster.awaitCounts(0);
+    cluster.awaitSessionCountOnAll(0);
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.f1(name).count("clear") == 1);
-      await().atMost(PATIENCE).until(() -> cluster.f1(name).localRecords.isEmpty());
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).count("clear") == 1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).localRecords.isEmpty());
       assertThat(cluster.endpoint(name, Feed.RECENT).count("clear")).isZero();
     }
   }
 
   @Test
   void restartedMemberDoesNotReplayOldClearsOnItsProxy() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     clear("a");
-    await().atMost(PATIENCE).until(() -> cluster.f1("c").count("clear") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").count("clear") == 1);
     cluster.stop("c");
-    cluster.f1("a").putRecord(session("m", 3));
+    cluster.farmEndpoint("a").putRecord(session("m", 3));
     cluster.start("c");
-    cluster.awaitCounts(1);
-    ScriptedEndpoint again = cluster.f1("c");
-    await().atMost(PATIENCE).until(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
+    cluster.awaitSessionCountOnAll(1);
+    ScriptedEndpoint again = cluster.farmEndpoint("c");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
     assertThat(again.count("clear")).isZero();
     assertThat(again.localRecords).hasSize(1);
 
-    await().atMost(PATIENCE).until(() -> clear("c").size() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> clear("c").size() == 1);
     assertThat(again.localRecords).isEmpty();
   }
 
   @Test
   void failedClearWarnsUntilItSucceeds() throws Exception {
-    lead();
-    cluster.f1("b").unreachable = true;
+    startLeaderWithTwoSessions();
+    cluster.farmEndpoint("b").unreachable = true;
 
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> clear("b"))
         .withMessageContaining("not in reach");
-    cluster.awaitCounts(0);
+    cluster.awaitSessionCountOnAll(0);
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
     // A successful clear of the xt_recent tables must not remove the warning about the Pound farm.
     cluster.node("b").clear(Kind.RECENT, null).get(20, TimeUnit.SECONDS);
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
-    cluster.f1("b").unreachable = false;
+    cluster.farmEndpoint("b").unreachable = false;
     clear("b");
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isFalse();
   }
 
   @Test
   void rejectsStopAndClearOfUnknownFarm() throws Exception {
-    lead();
+    startLeaderWithTwoSessions();
     Feed typo = Feed.farm("f11");
-    await().atMost(PATIENCE).until(cluster.node("b")::isReadyForClears);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::isReadyForClears);
 
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
@@ -421,7 +429,7 @@ class OperatorTest {
 
   private Map<Scope, Integer> clear(String node) throws Exception {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.nodes.values().stream().allMatch(SyncNode::isReadyForClears));
     return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
   }

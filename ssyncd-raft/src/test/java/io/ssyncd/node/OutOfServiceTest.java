@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -19,7 +19,7 @@ class OutOfServiceTest extends PromotionFixture {
   private void enterMaintenance(String name) throws Exception {
     cluster.node(name).takeOutOfService(true);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.nodes.keySet().stream()
@@ -33,8 +33,8 @@ class OutOfServiceTest extends PromotionFixture {
         .anyMatch(warning -> warning.text().contains(text));
   }
 
-  private void awaitServedByAnotherThan(String name) {
-    await().atMost(PATIENCE).until(() -> !name.equals(cluster.log.leader()));
+  private void awaitHandoverFrom(String name) {
+    await().atMost(AWAIT_TIMEOUT).until(() -> !name.equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitState(name, NodeState.FOLLOWER);
   }
@@ -43,17 +43,17 @@ class OutOfServiceTest extends PromotionFixture {
   void leaderInMaintenanceHandsOverEvenWhenReelected() throws Exception {
     startWithSessionsOnLeaderA(1);
     enterMaintenance("a");
-    awaitServedByAnotherThan("a");
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
+    awaitHandoverFrom("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
     assertThat(cluster.node("a").status().address().trackWhy()).contains("maintenance");
 
     cluster.log.elect("a");
-    awaitServedByAnotherThan("a");
-    await().atMost(PATIENCE).until(() -> !"a".equals(cluster.node("a").table().ingester()));
+    awaitHandoverFrom("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.node("a").table().ingester()));
     assertThat(cluster.log.transfers()).isNotEmpty().doesNotContain("a");
 
-    cluster.f1(cluster.log.leader()).putRecord(session("later", 5_000));
-    cluster.awaitCount("a", 2);
+    cluster.farmEndpoint(cluster.log.leader()).putRecord(session("later", 5_000));
+    cluster.awaitSessionCount("a", 2);
   }
 
   @Test
@@ -61,9 +61,9 @@ class OutOfServiceTest extends PromotionFixture {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     enterMaintenance("b");
-    for (String asked : new String[] {"a", "b"}) {
+    for (String queriedMember : new String[] {"a", "b"}) {
       assertThatExceptionOfType(ExecutionException.class)
-          .isThrownBy(() -> cluster.node(asked).transfer("b").get())
+          .isThrownBy(() -> cluster.node(queriedMember).transfer("b").get())
           .withCauseInstanceOf(LogUnavailableException.class)
           .withMessageContaining("ssyncdctl maintenance off");
     }
@@ -79,20 +79,22 @@ class OutOfServiceTest extends PromotionFixture {
     cluster.stop("b");
     cluster.start("b");
     assertThat(cluster.node("b").isOutOfService()).isTrue();
-    assertThat(cluster.track("b")).isEqualTo("-254");
+    assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
 
     enterMaintenance("a");
     enterMaintenance("c");
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> hasMaintenanceWarning("b", "No member serves"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> hasMaintenanceWarning("b", "No member serves"));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> hasMaintenanceWarning("a", "b is in maintenance mode. It is the leader"));
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.ELECTED);
 
     cluster.node("b").takeOutOfService(false);
     cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    await().atMost(PATIENCE).until(() -> !hasMaintenanceWarning("a", "b is in maintenance mode"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !hasMaintenanceWarning("a", "b is in maintenance mode"));
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -24,19 +24,19 @@ class OverflowTest {
       cluster.electAndAwaitIngest("a");
       // Refuse transfers, because a long garbage collection pause would make the leader hand over.
       cluster.log.refuseTransfers(true);
-      ScriptedEndpoint pound = cluster.f1("a");
-      cluster.log.hold("a");
+      ScriptedEndpoint pound = cluster.farmEndpoint("a");
+      cluster.log.holdProposals("a");
       for (int i = 0; i < sessions; i++) {
         pound.putRecord(session("k" + i, i));
       }
       assertThat(cluster.node("a").status().queues().get(0).overflows()).isEqualTo(1);
-      cluster.log.release("a");
+      cluster.log.releaseProposals("a");
       await()
           .atMost(Duration.ofSeconds(60))
           .until(() -> cluster.node("a").table().count(io.ssyncd.session.Kind.HTTP) == sessions);
       assertThat(pound.count("resync")).isPositive();
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(
               () -> cluster.node("b").table().digest().equals(cluster.node("a").table().digest()));
     }

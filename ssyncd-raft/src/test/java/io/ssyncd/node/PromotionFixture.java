@@ -16,12 +16,12 @@ abstract class PromotionFixture {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -33,8 +33,8 @@ abstract class PromotionFixture {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     for (int i = 0; i < count; i++) {
-      cluster.f1("a").putRecord(session("k" + i, 1_000 + i));
+      cluster.farmEndpoint("a").putRecord(session("k" + i, 1_000 + i));
     }
-    cluster.awaitCounts(count);
+    cluster.awaitSessionCountOnAll(count);
   }
 }

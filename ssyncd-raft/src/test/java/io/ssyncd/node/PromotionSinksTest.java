@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -24,22 +24,22 @@ class PromotionSinksTest extends PromotionFixture {
   void failingSinkIsRetriedAndDelaysPromotion() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
-    unreachable(true);
+    setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.endpoint("a", F2).count("wrote") == 1
-                    && cluster.f1("a").count("write") > 3);
+                    && cluster.farmEndpoint("a").count("write") > 3);
     NodeStatus status = cluster.node("a").status();
     assertThat(status.state()).isEqualTo(NodeState.WRITING);
     assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isTrue();
     assertThat(cluster.endpoint("a", F2).ingesting()).isFalse();
-    unreachable(false);
+    setPoundUnreachableOnAllMembers(false);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
-    assertThat(cluster.f1("a").ingesting()).isTrue();
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
   @Test
@@ -47,21 +47,21 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
-    unreachable(true);
+    setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("a", F2).ingesting());
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).ingesting());
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.f1("a").ingesting()).isFalse();
+    assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("promotion-late"))
         .singleElement()
         .satisfies(late -> assertThat(late.text()).contains("http f1", "up to 0 "));
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
-    cluster.awaitCounts(1);
-    unreachable(false);
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").ingesting());
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+    cluster.awaitSessionCountOnAll(1);
+    setPoundUnreachableOnAllMembers(false);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").ingesting());
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.endpoint("a", F2).count("start")).isEqualTo(1);
     assertThat(cluster.hasWarning("a", WarningCode.PROMOTION_LATE)).isFalse();
   }
@@ -70,11 +70,11 @@ class PromotionSinksTest extends PromotionFixture {
   void leaderStaysInWritingStateAfterDeadlineIfAllSinksFail() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
-    unreachable(true);
+    setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.WRITING);
-    assertThat(cluster.f1("a").ingesting()).isFalse();
+    assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
   }
 
   @Test
@@ -82,10 +82,10 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
-    unreachable(true);
+    setPoundUnreachableOnAllMembers(true);
     cluster.electAndAwaitIngest("a");
-    cluster.log.cut("b");
-    cluster.log.cut("c");
+    cluster.log.isolate("b");
+    cluster.log.isolate("c");
     cluster.awaitState("a", NodeState.WRITING);
     assertThat(cluster.endpoint("a", F2).ingesting()).isFalse();
     cluster.log.heal("b");
@@ -100,12 +100,14 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.hosts.get("a").prepare(F1).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("a", F2).count("wrote") == 1);
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("a", Feed.RECENT).count("wrote") == 1);
-    assertThat(cluster.f1("a").count("wrote")).isZero();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).count("wrote") == 1);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.endpoint("a", Feed.RECENT).count("wrote") == 1);
+    assertThat(cluster.farmEndpoint("a").count("wrote")).isZero();
     gate.countDown();
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.f1("a").count("write")).isEqualTo(1);
+    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(1);
   }
 
   @Test
@@ -116,11 +118,13 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.hosts.get("a").prepare(Feed.RECENT).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
-    assertThat(cluster.f1("a").events).isEmpty();
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
+    assertThat(cluster.farmEndpoint("a").events).isEmpty();
     gate.countDown();
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.f1("a").events).containsExactly("write", "wrote", "start");
+    assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote", "start");
   }
 
   @Test
@@ -135,7 +139,7 @@ class PromotionSinksTest extends PromotionFixture {
   @Test
   void refusedRecordsDoNotBlockPromotion() throws Exception {
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").refusals = 2;
+    cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
     NodeStatus.FeedStatus feed = cluster.node("b").status().feeds().get(0);
     assertThat(feed.sink().state()).isEqualTo("PARTIAL");
@@ -146,13 +150,13 @@ class PromotionSinksTest extends PromotionFixture {
   @Test
   void warnsAboutRefusedRecordsUntilTheyAreCleared() throws Exception {
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").refusals = 2;
+    cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
 
     cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
 
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
   }
 
@@ -160,18 +164,18 @@ class PromotionSinksTest extends PromotionFixture {
   void clearsSinkWarningsWhenLeaderBecomesFollower() throws Exception {
     cluster.feeds = List.of(F1, F2);
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").refusals = 2;
+    cluster.farmEndpoint("b").refusals = 2;
     for (String name : List.of("a", "b", "c")) {
       cluster.endpoint(name, F2).unreachable = true;
     }
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
 
     cluster.log.elect("a");
 
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 !cluster.hasWarning("b", WarningCode.SINK_FAILED)
@@ -181,43 +185,43 @@ class PromotionSinksTest extends PromotionFixture {
   @Test
   void leaderMissingRequiredRecordsIsDegraded() throws Exception {
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").refusals = 2;
-    cluster.f1("b").refusal = Reason.UNKNOWN_BACKEND;
+    cluster.farmEndpoint("b").refusals = 2;
+    cluster.farmEndpoint("b").refusal = Reason.UNKNOWN_BACKEND;
     cluster.electAndAwaitIngest("b");
-    await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
-    cluster.f1("c").refusals = 2;
-    cluster.f1("c").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
+    cluster.farmEndpoint("c").refusals = 2;
+    cluster.farmEndpoint("c").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
     cluster.electAndAwaitIngest("c");
-    await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("50"));
     assertThat(cluster.node("c").status().address().trackWhy())
         .contains("http f1", " 2 records", Reason.CONFIGURATION_NEWER_THAN_PROCESS.word());
 
-    cluster.f1("c").refusals = 0;
-    cluster.f1("c").restart();
-    await().atMost(PATIENCE).until(() -> cluster.track("c").equals("100"));
+    cluster.farmEndpoint("c").refusals = 0;
+    cluster.farmEndpoint("c").restart();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("100"));
   }
 
   @Test
   void retriesWriteOnceAfterReadBackMismatch() throws Exception {
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").mismatches.set(1);
+    cluster.farmEndpoint("b").mismatches.set(1);
     cluster.electAndAwaitIngest("b");
-    assertThat(cluster.f1("b").count("wrote")).isEqualTo(2);
+    assertThat(cluster.farmEndpoint("b").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
-    cluster.f1("c").mismatches.set(100);
+    cluster.farmEndpoint("c").mismatches.set(100);
     cluster.electAndAwaitIngest("c");
-    assertThat(cluster.f1("c").count("wrote")).isEqualTo(2);
+    assertThat(cluster.farmEndpoint("c").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("c").status().feeds().get(0).sink().state()).isEqualTo("PARTIAL");
-    await().atMost(PATIENCE).until(() -> cluster.track("c").equals("50"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("50"));
   }
 
   /**
    * Changes the reachability of farm f1 on all members, because leadership would otherwise move to
    * a member with a working Pound.
    */
-  private void unreachable(boolean now) {
+  private void setPoundUnreachableOnAllMembers(boolean now) {
     for (String name : List.of("a", "b", "c")) {
-      cluster.f1(name).unreachable = now;
+      cluster.farmEndpoint(name).unreachable = now;
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -23,10 +23,10 @@ class PromotionTest extends PromotionFixture {
   void theLeaderWritesBeforeItIngests() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.electAndAwaitIngest("b");
-    ScriptedEndpoint pound = cluster.f1("b");
+    ScriptedEndpoint pound = cluster.farmEndpoint("b");
     assertThat(pound.events).startsWith("write", "wrote", "start");
     assertThat(pound.localRecords).hasSize(3);
-    assertThat(cluster.f1("a").events).endsWith("stop");
+    assertThat(cluster.farmEndpoint("a").events).endsWith("stop");
     NodeStatus status = cluster.node("b").status();
     assertThat(status.feeds().get(0).sink().state()).isEqualTo("VERIFIED");
     assertThat(status.feeds().get(0).ingesting()).isTrue();
@@ -36,25 +36,25 @@ class PromotionTest extends PromotionFixture {
   @Test
   void anEmptyPoundNeverEmptiesTheCluster() throws Exception {
     startWithSessionsOnLeaderA(3);
-    assertThat(cluster.f1("c").localRecords).isEmpty();
+    assertThat(cluster.farmEndpoint("c").localRecords).isEmpty();
     cluster.electAndAwaitIngest("c");
-    cluster.awaitCounts(3);
-    assertThat(cluster.f1("c").localRecords).hasSize(3);
-    cluster.f1("c").restart();
-    await().atMost(PATIENCE).until(() -> cluster.f1("c").localRecords.size() == 3);
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
+    assertThat(cluster.farmEndpoint("c").localRecords).hasSize(3);
+    cluster.farmEndpoint("c").restart();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").localRecords.size() == 3);
+    cluster.awaitSessionCountOnAll(3);
   }
 
   @Test
   void newerLocalSessionsWinWhenIngestStarts() throws Exception {
     startWithSessionsOnLeaderA(1);
-    cluster.f1("b").putRecord(session("k0", 9_000));
-    cluster.f1("b").putRecord(session("own", 9_000));
+    cluster.farmEndpoint("b").putRecord(session("k0", 9_000));
+    cluster.farmEndpoint("b").putRecord(session("own", 9_000));
     cluster.electAndAwaitIngest("b");
-    cluster.awaitCounts(2);
+    cluster.awaitSessionCountOnAll(2);
     // The two sessions can be committed in separate batches.
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> cluster.node("a").table().get(session("k0", 0).key()),
             session("k0", 9_000)::equals);
@@ -63,14 +63,14 @@ class PromotionTest extends PromotionFixture {
   @Test
   void aLateBatchOfADeposedLeaderChangesNothing() throws Exception {
     startWithSessionsOnLeaderA(1);
-    cluster.log.hold("a");
-    cluster.f1("a").putRecord(session("late", 2_000));
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    cluster.log.holdProposals("a");
+    cluster.farmEndpoint("a").putRecord(session("late", 2_000));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.electAndAwaitIngest("b");
-    cluster.log.release("a");
+    cluster.log.releaseProposals("a");
     long after = cluster.log.entries().size();
     for (SyncNode node : cluster.nodes.values()) {
-      await().atMost(PATIENCE).until(() -> node.table().appliedIndex() >= after);
+      await().atMost(AWAIT_TIMEOUT).until(() -> node.table().appliedIndex() >= after);
       assertThat(node.table().count(Kind.HTTP)).isEqualTo(1);
     }
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.INGESTING);
@@ -79,38 +79,38 @@ class PromotionTest extends PromotionFixture {
   @Test
   void leaderOpensNewEpochAfterLateEpochEntryOfFormerLeader() throws Exception {
     cluster.startAll();
-    cluster.log.hold("a");
+    cluster.log.holdProposals("a");
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.electAndAwaitIngest("b");
     long epoch = cluster.node("b").table().epoch();
-    cluster.log.release("a");
+    cluster.log.releaseProposals("a");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.node("b").table().epoch() > epoch
                     && "b".equals(cluster.node("b").table().ingester())
                     && cluster.node("b").status().state() == NodeState.INGESTING);
-    cluster.f1("b").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("b").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.FOLLOWER);
   }
 
   @Test
   void lateEpochEntryFromOwnEarlierTermDoesNotStopLeader() throws Exception {
     cluster.startAll();
-    cluster.log.hold("a");
+    cluster.log.holdProposals("a");
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.heldProposalCount("a") == 2);
-    cluster.log.release("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 2);
+    cluster.log.releaseProposals("a");
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
   }
 
   @Test
@@ -119,59 +119,59 @@ class PromotionTest extends PromotionFixture {
     cluster.log.loseProposals("a", 2);
     cluster.log.dropResponses("a", 2);
     cluster.electAndAwaitIngest("a");
-    assertThat(cluster.f1("a").events).containsExactly("write", "wrote", "start");
+    assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote", "start");
   }
 
   @Test
   void deposedLeaderAbortsPromotionWrite() throws Exception {
     startWithSessionsOnLeaderA(10);
-    cluster.f1("b").midWriteGate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").midWriteGate = new CountDownLatch(1);
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 5);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
     cluster.electAndAwaitIngest("c");
     cluster.awaitState("b", NodeState.FOLLOWER);
-    assertThat(cluster.f1("b").events).containsExactly("write", "interrupted");
-    assertThat(cluster.f1("b").localRecords).hasSize(5);
+    assertThat(cluster.farmEndpoint("b").events).containsExactly("write", "interrupted");
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(5);
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("IDLE");
-    assertThat(cluster.f1("c").localRecords).hasSize(10);
+    assertThat(cluster.farmEndpoint("c").localRecords).hasSize(10);
   }
 
   @Test
   void promotionWriteStopsOnQuorumLossWithoutNewLeader() throws Exception {
     startWithSessionsOnLeaderA(10);
     CountDownLatch gate = new CountDownLatch(1);
-    cluster.f1("b").midWriteGate = gate;
+    cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 5);
-    cluster.log.cut("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
+    cluster.log.isolate("b");
     Duration lease = cluster.config("b").log().electionTimeout();
     await().pollDelay(lease.multipliedBy(2)).until(() -> true);
     gate.countDown();
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").count("fenced") == 1);
-    assertThat(cluster.f1("b").localRecords).hasSize(5);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(5);
     cluster.log.heal("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    assertThat(cluster.f1("b").localRecords).hasSize(10);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(10);
   }
 
   @Test
   void withoutAMajorityTheLeaderStopsIngestingAndResumesInTheSameEpoch() throws Exception {
     startWithSessionsOnLeaderA(2);
     long epoch = cluster.node("a").table().epoch();
-    cluster.log.cut("b");
-    cluster.log.cut("c");
+    cluster.log.isolate("b");
+    cluster.log.isolate("c");
     cluster.awaitState("a", NodeState.VERIFIED);
-    assertThat(cluster.f1("a").ingesting()).isFalse();
+    assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("50"));
-    cluster.f1("a").putRecord(session("meanwhile", 5_000));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
+    cluster.farmEndpoint("a").putRecord(session("meanwhile", 5_000));
     cluster.log.heal("b");
     cluster.awaitState("a", NodeState.INGESTING);
     cluster.log.heal("c");
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.node("a").table().epoch()).isEqualTo(epoch);
-    assertThat(cluster.f1("a").count("write")).isEqualTo(1);
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
   }
 
   /**
@@ -185,12 +185,12 @@ class PromotionTest extends PromotionFixture {
     cluster.logs.get("a").onStatus =
         status -> {
           if (!status.quorum() && isCalledFromTick()) {
-            ingesting.add(cluster.f1("a").ingesting());
+            ingesting.add(cluster.farmEndpoint("a").ingesting());
           }
         };
-    cluster.log.cut("b");
-    cluster.log.cut("c");
-    await().atMost(PATIENCE).until(() -> ingesting.size() >= 3);
+    cluster.log.isolate("b");
+    cluster.log.isolate("c");
+    await().atMost(AWAIT_TIMEOUT).until(() -> ingesting.size() >= 3);
     assertThat(ingesting.get(0)).isTrue();
     assertThat(ingesting.subList(1, ingesting.size())).containsOnly(false);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
@@ -217,27 +217,28 @@ class PromotionTest extends PromotionFixture {
     for (int i = 0; i < 40; i++) {
       cluster.log.elect("a");
       cluster.log.elect(i % 2 == 0 ? "b" : "c");
-      cluster.f1("b").putRecord(session("k" + i, i));
+      cluster.farmEndpoint("b").putRecord(session("k" + i, i));
     }
     cluster.electAndAwaitIngest("a");
     await()
-        .atMost(PATIENCE)
-        .until(() -> !cluster.f1("b").ingesting() && !cluster.f1("c").ingesting());
-    cluster.f1("a").putRecord(session("last", 1));
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () -> !cluster.farmEndpoint("b").ingesting() && !cluster.farmEndpoint("c").ingesting());
+    cluster.farmEndpoint("a").putRecord(session("last", 1));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.node("c").table().get(session("last", 1).key()) != null);
     for (String name : List.of("a", "b", "c")) {
-      assertThat(cluster.f1(name).events)
+      assertThat(cluster.farmEndpoint(name).events)
           .doesNotContain("STARTED TWICE", "TWO WRITES AT ONCE")
-          .satisfies(PromotionTest::startsAndStopsAlternate);
+          .satisfies(PromotionTest::assertStartsAndStopsAlternate);
       if (!name.equals("a")) {
         cluster.awaitState(name, NodeState.FOLLOWER);
       }
     }
   }
 
-  private static void startsAndStopsAlternate(List<? extends String> events) {
+  private static void assertStartsAndStopsAlternate(List<? extends String> events) {
     List<? extends String> ends =
         events.stream().filter(event -> event.equals("start") || event.equals("stop")).toList();
     for (int i = 0; i < ends.size(); i++) {
@@ -248,31 +249,31 @@ class PromotionTest extends PromotionFixture {
   @Test
   void restartedPoundIsRefilledBeforeIngestResumes() throws Exception {
     startWithSessionsOnLeaderA(3);
-    ScriptedEndpoint pound = cluster.f1("a");
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
     pound.restart();
-    await().atMost(PATIENCE).until(() -> pound.count("start") == 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") == 2);
     assertThat(pound.events)
         .containsExactly("write", "wrote", "start", "stop", "write", "wrote", "start");
     assertThat(pound.localRecords).hasSize(3);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(3);
   }
 
   @Test
   void restartedPoundReceivesSessionsThatWereStillUncommitted() throws Exception {
     startWithSessionsOnLeaderA(1);
-    ScriptedEndpoint pound = cluster.f1("a");
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
     cluster.log.loseProposals("a", 2);
     pound.putRecord(session("last words", 5_000));
     pound.restart();
-    await().atMost(PATIENCE).until(() -> pound.count("start") == 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") == 2);
     assertThat(pound.localRecords).hasSize(2);
   }
 
   @Test
   void burstOfPoundRestartsCausesOneWrite() throws Exception {
     startWithSessionsOnLeaderA(1);
-    ScriptedEndpoint pound = cluster.f1("a");
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
     for (int i = 0; i < 5; i++) {
       int before = (int) pound.count("start");
       // Block the write, so that all ten Pound restarts are reported before the first write
@@ -283,7 +284,7 @@ class PromotionTest extends PromotionFixture {
         pound.restart();
       }
       gate.countDown();
-      await().atMost(PATIENCE).until(() -> pound.count("start") > before);
+      await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") > before);
     }
     assertThat(pound.count("write")).isEqualTo(6);
   }
@@ -298,9 +299,9 @@ class PromotionTest extends PromotionFixture {
     }
     cluster.startAll();
     cluster.electAndAwaitIngest("c");
-    assertThat(cluster.f1("c").localRecords).hasSize(3);
-    assertThat(cluster.f1("c").events).startsWith("write", "wrote", "start");
-    cluster.awaitCounts(3);
+    assertThat(cluster.farmEndpoint("c").localRecords).hasSize(3);
+    assertThat(cluster.farmEndpoint("c").events).startsWith("write", "wrote", "start");
+    cluster.awaitSessionCountOnAll(3);
   }
 
   @Test
@@ -308,10 +309,10 @@ class PromotionTest extends PromotionFixture {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
-    cluster.f1("a").putRecord(session("never committed", 1));
-    await().atMost(PATIENCE).until(() -> cluster.node("a").ingestCounters().mutations() == 2);
-    cluster.f1("a").putRecord(session("own", 2));
-    cluster.awaitCounts(3);
+    cluster.farmEndpoint("a").putRecord(session("never committed", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").ingestCounters().mutations() == 2);
+    cluster.farmEndpoint("a").putRecord(session("own", 2));
+    cluster.awaitSessionCountOnAll(3);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.node("a").table().epoch()).isGreaterThan(epoch);
   }
@@ -323,9 +324,9 @@ class PromotionTest extends PromotionFixture {
     cluster.log.commit(
         EntryCodec.encode(
             new Entry.Batch("a", epoch, 2, List.of(new Mutation.Put(session("foreign", 1))))));
-    cluster.awaitCounts(2);
-    cluster.f1("a").putRecord(session("own", 2));
-    cluster.awaitCounts(3);
+    cluster.awaitSessionCountOnAll(2);
+    cluster.farmEndpoint("a").putRecord(session("own", 2));
+    cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.node("a").table().epoch()).isGreaterThan(epoch);
   }
 
@@ -333,10 +334,10 @@ class PromotionTest extends PromotionFixture {
   void leaderOpensNewEpochAfterEpochEntryOfAnotherMember() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
-    await().atMost(PATIENCE).until(() -> cluster.f1("a").count("start") == 2);
-    cluster.f1("a").putRecord(session("after", 2));
-    cluster.awaitCounts(2);
-    assertThat(cluster.f1("a").events)
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);
+    cluster.farmEndpoint("a").putRecord(session("after", 2));
+    cluster.awaitSessionCountOnAll(2);
+    assertThat(cluster.farmEndpoint("a").events)
         .containsExactly("write", "wrote", "start", "stop", "write", "wrote", "start");
   }
 

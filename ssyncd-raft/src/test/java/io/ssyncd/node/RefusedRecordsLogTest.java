@@ -2,7 +2,7 @@ package io.ssyncd.node;
 
 import static ch.qos.logback.classic.Level.INFO;
 import static ch.qos.logback.classic.Level.WARN;
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -19,8 +19,8 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated
 class RefusedRecordsLogTest extends PromotionFixture {
   private void writeOnB(int refusals, Reason reason) throws Exception {
-    cluster.f1("b").refusals = refusals;
-    cluster.f1("b").refusal = reason;
+    cluster.farmEndpoint("b").refusals = refusals;
+    cluster.farmEndpoint("b").refusal = reason;
     WriteRequest request = new WriteRequest(Set.of(Kind.HTTP), null, false, false, false);
     Object unused = cluster.node("b").write(request).get(10, TimeUnit.SECONDS);
   }
@@ -28,7 +28,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   @Test
   void warnsAgainOnlyAfterTheRefusalClearedOrItsCauseChanged() throws Exception {
     startWithSessionsOnLeaderA(3);
-    try (CapturedLog log = CapturedLog.of(SinkHealth.class)) {
+    try (CapturedLog log = CapturedLog.startCapturing(SinkHealth.class)) {
       writeOnB(2, Reason.UNKNOWN_BACKEND);
       writeOnB(3, Reason.UNKNOWN_BACKEND);
       assertThat(log.messagesAt(WARN))
@@ -50,10 +50,12 @@ class RefusedRecordsLogTest extends PromotionFixture {
   @Test
   void aPromotionThatRefusedRecordsIsNotReportedAsComplete() throws Exception {
     startWithSessionsOnLeaderA(3);
-    cluster.f1("b").refusals = 2;
-    try (CapturedLog log = CapturedLog.of(PromotionState.class)) {
+    cluster.farmEndpoint("b").refusals = 2;
+    try (CapturedLog log = CapturedLog.startCapturing(PromotionState.class)) {
       cluster.electAndAwaitIngest("b");
-      await().atMost(PATIENCE).until(() -> log.messagesAt(INFO).toString().contains("(VERIFIED)"));
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> log.messagesAt(INFO).toString().contains("(VERIFIED)"));
 
       assertThat(log.messagesAt(INFO))
           .anyMatch(line -> line.contains("2 records could not be restored"))

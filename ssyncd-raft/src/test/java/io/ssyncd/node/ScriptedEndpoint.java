@@ -45,7 +45,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   final AtomicInteger failures = new AtomicInteger();
   final AtomicInteger mismatches = new AtomicInteger();
   public final AtomicInteger writing = new AtomicInteger();
-  public final AtomicLong seen = new AtomicLong();
+  public final AtomicLong eventCount = new AtomicLong();
   public volatile @Nullable Intake intake;
 
   /** Whether the source supports standby mode; set it before the feed is opened. */
@@ -86,7 +86,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   final AtomicReference<Set<Scope>> emptied = new AtomicReference<>(Set.of());
 
   /** If set, the sink throws this exception when it is polled for emptied scopes. */
-  public volatile @Nullable RuntimeException bug;
+  public volatile @Nullable RuntimeException emptiedFailure;
 
   public volatile Optional<String> digest = Optional.empty();
 
@@ -102,7 +102,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
    */
   public boolean putRecord(SessionRecord session) {
     localRecords.put(session.key(), session);
-    seen.incrementAndGet();
+    eventCount.incrementAndGet();
     StandbyIntake queue = standby;
     if (queue != null) {
       queue.offer(session);
@@ -225,7 +225,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     events.add("start");
     intake = to;
     standby = null;
-    compare(to);
+    offerNewerRecords(to);
   }
 
   @Override
@@ -240,16 +240,16 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     intake = null;
   }
 
-  private void compare(Intake to) {
+  private void offerNewerRecords(Intake to) {
     for (SessionRecord session : localRecords.values()) {
       SessionRecord known = to.table().get(session.key());
-      if (known == null || at(known) < at(session)) {
+      if (known == null || lastUsedMs(known) < lastUsedMs(session)) {
         to.offer(new Mutation.Put(session));
       }
     }
   }
 
-  private static long at(SessionRecord session) {
+  private static long lastUsedMs(SessionRecord session) {
     return session instanceof HttpSession http
         ? http.lastAccessMs()
         : ((RecentEntry) session).lastSeenMs();
@@ -269,7 +269,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     events.add("resync");
     Intake to = intake;
     if (to != null) {
-      compare(to);
+      offerNewerRecords(to);
     }
   }
 
@@ -280,14 +280,14 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   @Override
   public long traffic() {
-    return seen.get();
+    return eventCount.get();
   }
 
   @Override
   public SourceStatus status() {
     return new SourceStatus(
         !unreachable && !connecting,
-        seen.get(),
+        eventCount.get(),
         0,
         unreachable ? List.of(new Warning("unreachable", "nobody listens")) : List.of());
   }
@@ -382,8 +382,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   @Override
   public Set<Scope> emptied() {
-    if (bug != null) {
-      throw bug;
+    if (emptiedFailure != null) {
+      throw emptiedFailure;
     }
     return emptied.getAndSet(Set.of());
   }

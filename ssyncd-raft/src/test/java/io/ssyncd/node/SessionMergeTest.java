@@ -1,7 +1,7 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -40,7 +40,7 @@ class SessionMergeTest {
   private TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
@@ -49,17 +49,17 @@ class SessionMergeTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   private static void until(Callable<Boolean> condition) {
-    await().atMost(PATIENCE).pollInterval(Duration.ofMillis(2)).until(condition);
+    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(condition);
   }
 
   private void start() throws Exception {
     cluster.startAll();
-    cluster.nodes.keySet().forEach(name -> until(() -> cluster.f1(name).standby != null));
+    cluster.nodes.keySet().forEach(name -> until(() -> cluster.farmEndpoint(name).standby != null));
   }
 
   private void startLedByA() throws Exception {
@@ -85,7 +85,7 @@ class SessionMergeTest {
     return cluster.node(member).table().get(session(key, 0).key());
   }
 
-  private long queued(String member) {
+  private long forwardQueueDepth(String member) {
     return cluster.node(member).status().queues().stream()
         .filter(queue -> queue.name().equals("forward " + F1))
         .findFirst()
@@ -104,13 +104,15 @@ class SessionMergeTest {
   @Test
   void followerSessionReachesAllMembersAndTheLeadersPound() throws Exception {
     startLedByA();
-    cluster.f1("b").putRecord(session("k", 5));
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
 
-    cluster.awaitCounts(1);
-    until(() -> cluster.f1("a").localRecords.size() == 1);
-    until(() -> metric("b", "sessions_forwarded") == 1 && queued("b") == 0);
-    assertThat(cluster.f1("a").orders).last().matches(WriteOrder::serving);
-    assertThat(cluster.f1("a").count("start")).as("the source was not interrupted").isEqualTo(1);
+    cluster.awaitSessionCountOnAll(1);
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    until(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
+    assertThat(cluster.farmEndpoint("a").orders).last().matches(WriteOrder::serving);
+    assertThat(cluster.farmEndpoint("a").count("start"))
+        .as("the source was not interrupted")
+        .isEqualTo(1);
   }
 
   @Test
@@ -120,9 +122,9 @@ class SessionMergeTest {
     until(() -> kernel.standby != null);
     kernel.putRecord(
         new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
-    cluster.f1("b").putRecord(session("k", 5));
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("a").localRecords.size() == 1);
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     until(() -> cluster.endpoint("a", Feed.RECENT).localRecords.size() == 1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     assertThat(cluster.endpoint("c", Feed.RECENT).events)
@@ -133,10 +135,10 @@ class SessionMergeTest {
   @Test
   void sessionsOfAMemberWithoutTheVipAreDiscarded() throws Exception {
     startWithVipOnB();
-    cluster.f1("c").putRecord(session("health-check", 5));
+    cluster.farmEndpoint("c").putRecord(session("health-check", 5));
 
     until(() -> metric("c", "sessions_without_vip") == 1);
-    assertThat(queued("c")).isZero();
+    assertThat(forwardQueueDepth("c")).isZero();
     assertThat(replicatedSession("a", "health-check")).isNull();
   }
 
@@ -144,13 +146,13 @@ class SessionMergeTest {
   void aSessionThatIsReportedAfterTheVipLeftIsStillForwarded() throws Exception {
     long before = System.currentTimeMillis();
     startWithVipOnB();
-    cluster.f1("b").putRecord(session("first", before));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("b").putRecord(session("first", before));
+    cluster.awaitSessionCountOnAll(1);
     cluster.addresses.get("b").clear();
     until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
 
-    cluster.f1("b").putRecord(session("late", before));
-    cluster.awaitCounts(2);
+    cluster.farmEndpoint("b").putRecord(session("late", before));
+    cluster.awaitSessionCountOnAll(2);
   }
 
   /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */
@@ -171,20 +173,20 @@ class SessionMergeTest {
   @Test
   void sessionsSurviveASplitAndTheNewerOneWins() throws Exception {
     startLedByA();
-    cluster.log.cut("b");
-    cluster.f1("b").putRecord(onBackend("older", 1, 1_000));
-    cluster.f1("b").putRecord(onBackend("tie", 1, 2_000));
-    cluster.f1("b").putRecord(onBackend("newer", 1, 3_000));
-    cluster.f1("b").putRecord(onBackend("only-here", 1, 1_000));
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(onBackend("older", 1, 1_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("tie", 1, 2_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("newer", 1, 3_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("only-here", 1, 1_000));
     for (String key : List.of("older", "tie", "newer")) {
-      cluster.f1("a").putRecord(onBackend(key, 0, 2_000));
+      cluster.farmEndpoint("a").putRecord(onBackend(key, 0, 2_000));
     }
-    cluster.awaitCount("a", 3);
-    until(() -> queued("b") == 4);
+    cluster.awaitSessionCount("a", 3);
+    until(() -> forwardQueueDepth("b") == 4);
 
     cluster.log.heal("b");
-    until(() -> queued("b") == 0);
-    cluster.awaitCounts(4);
+    until(() -> forwardQueueDepth("b") == 0);
+    cluster.awaitSessionCountOnAll(4);
     assertThat(replicatedSession("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
     assertThat(replicatedSession("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
     assertThat(replicatedSession("a", "newer")).isEqualTo(onBackend("newer", 1, 3_000));
@@ -194,13 +196,13 @@ class SessionMergeTest {
   void theClusterIsNotReadyWhileMergedSessionsAreUnwritten() throws Exception {
     startLedByA();
     CountDownLatch stalled = new CountDownLatch(1);
-    cluster.f1("a").gate = stalled;
-    cluster.f1("b").putRecord(session("k", 1_000));
+    cluster.farmEndpoint("a").gate = stalled;
+    cluster.farmEndpoint("b").putRecord(session("k", 1_000));
     until(() -> isMerging("c"));
 
     stalled.countDown();
     until(() -> !isMerging("c"));
-    assertThat(cluster.f1("a").localRecords).hasSize(1);
+    assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
   }
 
   private boolean isMerging(String observer) {
@@ -212,23 +214,25 @@ class SessionMergeTest {
   void aClearOrPurgeDuringASplitIsNotUndone() throws Exception {
     startLedByA();
     until(cluster.node("a")::isReadyForClears);
-    cluster.f1("a").putRecord(session("purged", 1_000));
-    cluster.awaitCounts(1);
-    cluster.log.cut("b");
-    cluster.f1("b").putRecord(session("purged", 2_000));
-    until(() -> queued("b") == 1);
+    cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(session("purged", 2_000));
+    until(() -> forwardQueueDepth("b") == 1);
     assertThat(cluster.node("a").purge(record -> true, false)).isNotNull();
     cluster.log.heal("b");
-    until(() -> queued("b") == 0);
+    until(() -> forwardQueueDepth("b") == 0);
     assertThat(replicatedSession("a", "purged")).isNull();
 
-    cluster.log.cut("b");
-    cluster.f1("b").putRecord(session("cleared", System.currentTimeMillis()));
-    cluster.f1("b").putRecord(session("used-later", System.currentTimeMillis() + 3_600_000));
-    until(() -> queued("b") == 2);
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(session("cleared", System.currentTimeMillis()));
+    cluster
+        .farmEndpoint("b")
+        .putRecord(session("used-later", System.currentTimeMillis() + 3_600_000));
+    until(() -> forwardQueueDepth("b") == 2);
     cluster.node("a").clear(Kind.HTTP, null).get(30, TimeUnit.SECONDS);
     cluster.log.heal("b");
-    until(() -> queued("b") == 0);
+    until(() -> forwardQueueDepth("b") == 0);
     assertThat(replicatedSession("a", "cleared")).isNull();
     assertThat(replicatedSession("a", "used-later")).isNotNull();
   }
@@ -237,35 +241,35 @@ class SessionMergeTest {
   void uncommittedChangesOfADeposedLeaderReachItsSuccessor() throws Exception {
     startLedByA();
     cluster.log.loseProposals("a", Integer.MAX_VALUE);
-    cluster.f1("a").putRecord(session("in-flight", 5));
-    cluster.f1("a").putRecord(session("queued", 5));
+    cluster.farmEndpoint("a").putRecord(session("in-flight", 5));
+    cluster.farmEndpoint("a").putRecord(session("queued", 5));
 
     cluster.electAndAwaitIngest("b");
-    cluster.awaitCounts(2);
-    until(() -> cluster.f1("b").localRecords.size() == 2);
+    cluster.awaitSessionCountOnAll(2);
+    until(() -> cluster.farmEndpoint("b").localRecords.size() == 2);
   }
 
   @Test
   void sessionsCreatedDuringALeaderRefillAreCommittedImmediately() throws Exception {
     startLedByA();
-    ScriptedEndpoint pound = cluster.f1("a");
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
     pound.gate = new CountDownLatch(1);
     pound.restart();
     until(() -> pound.writing.get() == 1 && pound.standby != null);
 
     pound.putRecord(session("during-refill", 5));
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
     assertThat(pound.writing).hasValue(1);
   }
 
   @Test
   void aFailedWriteOfMergedRecordsIsRetried() throws Exception {
     startLedByA();
-    cluster.f1("a").failures.set(3);
-    cluster.f1("b").putRecord(session("k", 5));
+    cluster.farmEndpoint("a").failures.set(3);
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("a").localRecords.size() == 1);
-    assertThat(cluster.f1("a").failures).hasValue(0);
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    assertThat(cluster.farmEndpoint("a").failures).hasValue(0);
   }
 
   @Test
@@ -276,17 +280,17 @@ class SessionMergeTest {
         .logs
         .get("a")
         .answer(
-            (from, question) -> {
+            (from, request) -> {
               refusals.incrementAndGet();
               return CompletableFuture.failedFuture(
-                  new IllegalArgumentException("a question of version " + question[0]));
+                  new IllegalArgumentException("a question of version " + request[0]));
             });
-    cluster.f1("b").putRecord(session("k", 5));
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
     until(() -> refusals.get() >= 2);
-    assertThat(queued("b")).isEqualTo(1);
+    assertThat(forwardQueueDepth("b")).isEqualTo(1);
 
     cluster.electAndAwaitIngest("c");
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
   }
 
   @Test
@@ -297,8 +301,8 @@ class SessionMergeTest {
     cluster.electAndAwaitIngest("a");
     cluster.awaitState("b", NodeState.FOLLOWER);
 
-    assertThat(cluster.f1("b").events).containsSubsequence("start", "stop");
-    assertThat(cluster.f1("b").events).doesNotContain("standby");
+    assertThat(cluster.farmEndpoint("b").events).containsSubsequence("start", "stop");
+    assertThat(cluster.farmEndpoint("b").events).doesNotContain("standby");
   }
 
   @Test
@@ -308,10 +312,10 @@ class SessionMergeTest {
             Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100);
     cluster.addresses.get("c").add(VIP);
     startWithVipOnB();
-    cluster.f1("c").putRecord(session("k", 5));
+    cluster.farmEndpoint("c").putRecord(session("k", 5));
 
-    until(() -> cluster.f1("b").localRecords.size() == 1);
-    assertThat(cluster.f1("b").orders).last().matches(WriteOrder::serving);
+    until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    assertThat(cluster.farmEndpoint("b").orders).last().matches(WriteOrder::serving);
     assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
   }
 }

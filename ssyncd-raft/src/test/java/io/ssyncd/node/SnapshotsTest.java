@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
@@ -30,17 +30,17 @@ class SnapshotsTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.f1("a").putRecord(session("l", 2));
-    cluster.awaitCounts(2);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 2));
+    cluster.awaitSessionCountOnAll(2);
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -55,9 +55,9 @@ class SnapshotsTest {
     return cluster.node(node).restore(new ByteArrayInputStream(file), false);
   }
 
-  private void awaitEqual() {
+  private void awaitEqualDigests() {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.nodes.values().stream().map(n -> n.table().digest()).distinct().count()
@@ -68,34 +68,34 @@ class SnapshotsTest {
   void restoreReturnsClearedSessionsToAllMembersAndTheLeadersPound() throws Exception {
     byte[] file = save("b");
     cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
-    cluster.awaitCounts(0);
-    cluster.f1("a").localRecords.clear();
+    cluster.awaitSessionCountOnAll(0);
+    cluster.farmEndpoint("a").localRecords.clear();
     long epoch = cluster.node("a").table().epoch();
 
     RestoreReport report = restore("c", file);
 
     assertThat(report.saved().records()).isEqualTo(2);
     assertThat(report.kept()).isZero();
-    cluster.awaitCounts(2);
-    await().atMost(PATIENCE).until(() -> cluster.node("a").table().epoch() > epoch);
+    cluster.awaitSessionCountOnAll(2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").table().epoch() > epoch);
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.f1("a").localRecords).hasSize(2);
-    awaitEqual();
+    assertThat(cluster.farmEndpoint("a").localRecords).hasSize(2);
+    awaitEqualDigests();
     // The leader keeps replicating new sessions after the restore.
-    cluster.f1("a").putRecord(session("m", 3));
-    cluster.awaitCounts(3);
+    cluster.farmEndpoint("a").putRecord(session("m", 3));
+    cluster.awaitSessionCountOnAll(3);
   }
 
   @Test
   void restoreKeepsSessionsUsedAfterTheSnapshotWasSaved() throws Exception {
     byte[] file = save("a");
-    cluster.f1("a").putRecord(session("old", 3));
-    cluster.f1("a").putRecord(session("new", System.currentTimeMillis() + 60_000));
-    cluster.awaitCounts(4);
+    cluster.farmEndpoint("a").putRecord(session("old", 3));
+    cluster.farmEndpoint("a").putRecord(session("new", System.currentTimeMillis() + 60_000));
+    cluster.awaitSessionCountOnAll(4);
     RestoreReport report = restore("a", file);
     assertThat(report.kept()).isEqualTo(1);
     cluster.awaitState("a", NodeState.INGESTING);
-    awaitEqual();
+    awaitEqualDigests();
     assertThat(cluster.node("b").table().get(session("new", 1).key())).isNotNull();
     assertThat(cluster.node("b").table().get(session("k", 1).key())).isNotNull();
   }
@@ -106,8 +106,8 @@ class SnapshotsTest {
     cluster.log.dropResponses("b", 2);
     cluster.log.loseProposals("b", 1);
     assertThat(restore("b", file).saved().records()).isEqualTo(2);
-    cluster.awaitCounts(2);
-    awaitEqual();
+    cluster.awaitSessionCountOnAll(2);
+    awaitEqualDigests();
   }
 
   @Test
@@ -118,7 +118,9 @@ class SnapshotsTest {
     assertThatExceptionOfType(UnusableSnapshotException.class)
         .isThrownBy(() -> restore("b", cut))
         .withMessageContaining("before byte " + cut.length);
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
     assertThat(cluster.node("a").table().digest(Scope.farm("f1"))).isEqualTo(before);
   }
 
@@ -129,12 +131,14 @@ class SnapshotsTest {
     long unused = cluster.log.commit(EntryCodec.encode(begin));
     for (String name : List.of("a", "b", "c")) {
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> cluster.hasWarning(name, WarningCode.RESTORE_UNFINISHED));
     }
     assertThat(cluster.node("c").abandonRestore()).isTrue();
     assertThat(cluster.node("c").abandonRestore()).isFalse();
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
     cluster.log.commit(
         EntryCodec.encode(new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1))));
     assertThat(restore("a", file).saved().records()).isEqualTo(2);
@@ -163,7 +167,7 @@ class SnapshotsTest {
     cluster.stop("c");
     cluster.limits = new NodeConfig.Limits(1, 1);
     cluster.start("c");
-    cluster.awaitCount("c", 2);
+    cluster.awaitSessionCount("c", 2);
     int entries = cluster.log.entries().size();
     assertThatExceptionOfType(RestoreRefusedException.class)
         .isThrownBy(() -> restore("c", file))
@@ -174,7 +178,7 @@ class SnapshotsTest {
 
   @Test
   void saveFailsWithoutAQuorum() throws Exception {
-    cluster.log.cut("b");
+    cluster.log.isolate("b");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     assertThatExceptionOfType(LogUnavailableException.class)
         .isThrownBy(() -> cluster.node("b").save(bytes));

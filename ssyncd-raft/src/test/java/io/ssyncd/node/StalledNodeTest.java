@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
@@ -9,13 +9,13 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the stall time that a node reports to the watchdog. */
 class StalledNodeTest extends PromotionFixture {
-  private static final Duration LONG = Duration.ofMillis(300);
+  private static final Duration STALL_THRESHOLD = Duration.ofMillis(300);
 
   @Test
   void reportsHowLongTheNodeThreadHasBeenStalled() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    await().atMost(PATIENCE).until(() -> stalled().compareTo(LONG) < 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> stalled().compareTo(STALL_THRESHOLD) < 0);
 
     CountDownLatch held = new CountDownLatch(1);
     cluster.logs.get("a").onStatus =
@@ -25,11 +25,13 @@ class StalledNodeTest extends PromotionFixture {
           }
         };
     try {
-      await().atMost(PATIENCE).until(() -> stalled().compareTo(LONG.multipliedBy(2)) > 0);
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> stalled().compareTo(STALL_THRESHOLD.multipliedBy(2)) > 0);
     } finally {
       held.countDown();
     }
-    await().atMost(PATIENCE).until(() -> stalled().compareTo(LONG) < 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> stalled().compareTo(STALL_THRESHOLD) < 0);
   }
 
   private Duration stalled() {

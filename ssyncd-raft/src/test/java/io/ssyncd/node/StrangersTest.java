@@ -28,7 +28,7 @@ public class StrangersTest {
     Files.setAttribute(file, "unix:" + what, NOBODY, LinkOption.NOFOLLOW_LINKS);
   }
 
-  private static void mode(int mode, Path file) throws IOException {
+  private static void chmod(int mode, Path file) throws IOException {
     Files.setAttribute(file, "unix:mode", mode);
   }
 
@@ -39,7 +39,7 @@ public class StrangersTest {
   @Test
   void acceptsFilesOwnedByTheCurrentUser() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
-    mode(0755, dir);
+    chmod(0755, dir);
     assertThat(permissionProblems(file)).isEmpty();
     assertThat(permissionProblems(dir.resolve("not/there"))).isEmpty();
   }
@@ -48,8 +48,8 @@ public class StrangersTest {
   void reportsWorldWritableFileAndAncestorWithAChmodCommand() throws IOException {
     Path above = Files.createDirectories(dir.resolve("a/b")).getParent();
     Path file = Files.createFile(above.resolve("b/f"));
-    mode(0777, above);
-    mode(0666, file);
+    chmod(0777, above);
+    chmod(0666, file);
     assertThat(permissionProblems(file))
         .containsExactly(
             "every user can write to " + file + "; to fix this: chmod o-w " + file,
@@ -64,7 +64,7 @@ public class StrangersTest {
   @Test
   void stickyDirectoryProtectsOnlyExistingFiles() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
-    mode(01777, dir);
+    chmod(01777, dir);
     assertThat(permissionProblems(file)).isEmpty();
     assertThat(permissionProblems(dir.resolve("missing")))
         .containsExactly(
@@ -76,7 +76,7 @@ public class StrangersTest {
   @Test
   void groupWriteAccessIsReportedOnlyForUntrustedGroups() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
-    mode(0775, dir);
+    chmod(0775, dir);
     assertThat(new Strangers(dir).ways(file)).isEmpty();
     chownToNobody(dir, "gid");
     assertThat(permissionProblems(file)).singleElement().asString().endsWith("chmod g-w " + dir);
@@ -98,9 +98,9 @@ public class StrangersTest {
     Path open = Files.createDirectory(dir.resolve("open"));
     Path link = Files.createSymbolicLink(open.resolve("link"), Files.createFile(dir.resolve("f")));
     assertThat(Strangers.link(link)).isEmpty();
-    mode(0777, open);
+    chmod(0777, open);
     assertThat(permissionProblems(link)).singleElement().asString().endsWith("chmod o-w " + open);
-    mode(0755, open);
+    chmod(0755, open);
     chownToNobody(link, "uid");
     assertThat(permissionProblems(link))
         .singleElement()

@@ -28,7 +28,7 @@ import java.util.function.Function;
 
 /** A cluster of nodes on a {@link LoopbackCluster}, with fake proxies and fake IP addresses. */
 public final class TestCluster implements AutoCloseable {
-  public static final Duration PATIENCE = Duration.ofSeconds(30);
+  public static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
   public static final Feed F1 = Feed.farm("f1");
   static final Feed F2 = Feed.farm("f2");
 
@@ -85,12 +85,12 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Returns test timing settings with the given maximum age of a member status message. */
-  static NodeTuning tuningWithStatusMaxAge(Duration noticeAge) {
-    return tuning(Duration.ofMillis(100), noticeAge);
+  static NodeTuning tuningWithStatusMaxAge(Duration statusMaxAge) {
+    return tuning(Duration.ofMillis(100), statusMaxAge);
   }
 
-  private static NodeTuning tuning(Duration transferPause, Duration noticeAge) {
-    return tuning(transferPause, noticeAge, Duration.ofSeconds(10));
+  private static NodeTuning tuning(Duration transferPause, Duration statusMaxAge) {
+    return tuning(transferPause, statusMaxAge, Duration.ofSeconds(10));
   }
 
   /** Returns test timing settings in which operator commands time out after 100 ms. */
@@ -99,13 +99,13 @@ public final class TestCluster implements AutoCloseable {
   }
 
   private static NodeTuning tuning(
-      Duration transferPause, Duration noticeAge, Duration commandMost) {
+      Duration transferPause, Duration statusMaxAge, Duration commandTimeout) {
     return new NodeTuning(
         Duration.ofMillis(20),
         Duration.ofMillis(1),
         transferPause,
         Duration.ofMillis(20),
-        noticeAge,
+        statusMaxAge,
         Duration.ofMillis(10),
         Duration.ofMillis(50),
         Duration.ofMillis(5),
@@ -113,7 +113,7 @@ public final class TestCluster implements AutoCloseable {
         Duration.ofSeconds(30),
         Duration.ofMillis(500),
         Duration.ofSeconds(3),
-        commandMost,
+        commandTimeout,
         Duration.ofMillis(50));
   }
 
@@ -135,7 +135,7 @@ public final class TestCluster implements AutoCloseable {
             usesTrackFile ? Optional.of(trackFile(name)) : Optional.empty(),
             deadline,
             gate,
-            new NodeConfig.Following(follows(), fifo(name), List.of(), holdDown)),
+            new NodeConfig.Following(leadershipFollowsVip(), fifo(name), List.of(), holdDown)),
         limits,
         digestEvery,
         materialise,
@@ -147,7 +147,7 @@ public final class TestCluster implements AutoCloseable {
    * Returns whether leadership follows the VIP. Uses the configuration file's default unless the
    * test enables the option.
    */
-  private boolean follows() {
+  private boolean leadershipFollowsVip() {
     return follow || !vip.isEmpty() && !usesTrackFile;
   }
 
@@ -160,7 +160,7 @@ public final class TestCluster implements AutoCloseable {
     return directory.resolve("track").resolve(name);
   }
 
-  public String track(String name) {
+  public String readTrackValue(String name) {
     try {
       return Files.readString(trackFile(name)).strip();
     } catch (java.io.IOException e) {
@@ -206,18 +206,18 @@ public final class TestCluster implements AutoCloseable {
    */
   ScriptedEndpoint endpoint(String name, Feed feed) {
     if (hosts.get(name).latest(feed) == null) {
-      await().atMost(PATIENCE).until(() -> hosts.get(name).latest(feed) != null);
+      await().atMost(AWAIT_TIMEOUT).until(() -> hosts.get(name).latest(feed) != null);
     }
     return hosts.get(name).latest(feed);
   }
 
-  public ScriptedEndpoint f1(String name) {
+  public ScriptedEndpoint farmEndpoint(String name) {
     return endpoint(name, F1);
   }
 
   public void awaitState(String name, NodeState state) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(2))
         .until(() -> node(name).status().state() == state);
   }
@@ -228,15 +228,15 @@ public final class TestCluster implements AutoCloseable {
     awaitState(name, NodeState.INGESTING);
   }
 
-  public void awaitCount(String name, int sessions) {
+  public void awaitSessionCount(String name, int sessions) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(2))
         .until(() -> node(name).table().count(Kind.HTTP) == sessions);
   }
 
-  public void awaitCounts(int sessions) {
-    nodes.keySet().forEach(name -> awaitCount(name, sessions));
+  public void awaitSessionCountOnAll(int sessions) {
+    nodes.keySet().forEach(name -> awaitSessionCount(name, sessions));
   }
 
   public boolean hasWarning(String name, WarningCode code) {

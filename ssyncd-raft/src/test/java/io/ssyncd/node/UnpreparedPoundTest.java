@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -21,14 +21,14 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
  */
 class UnpreparedPoundTest {
-  private static final Warning WHY =
+  private static final Warning UNPREPARED_WARNING =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");
 
   @TempDir Path directory;
   private TestCluster cluster;
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -42,11 +42,11 @@ class UnpreparedPoundTest {
    * that status.
    */
   private void makeUnprepared(String member) {
-    cluster.f1(member).unprepared = WHY;
-    await().atMost(PATIENCE).until(() -> problem(member) == Problem.UNPREPARED);
+    cluster.farmEndpoint(member).unprepared = UNPREPARED_WARNING;
+    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem(member) == Problem.UNPREPARED);
   }
 
-  private Problem problem(String member) {
+  private Problem reportedProblem(String member) {
     return cluster.logs.get("a").members().stream()
         .filter(known -> known.name().equals(member))
         .map(known -> MemberStatusCodec.decode(known.notice()).health().problems().get("f1"))
@@ -68,17 +68,19 @@ class UnpreparedPoundTest {
   void unpreparedFollowerWarnsImmediatelyAndOtherMembersReportIt() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
-    await().atMost(PATIENCE).until(() -> cluster.node("b").status().warnings().isEmpty());
-    cluster.f1("b").unprepared = WHY;
-    assertThat(cluster.node("b").status().warnings()).contains(WHY);
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().warnings().isEmpty());
+    cluster.farmEndpoint("b").unprepared = UNPREPARED_WARNING;
+    assertThat(cluster.node("b").status().warnings()).contains(UNPREPARED_WARNING);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("member-unprepared"))
         .singleElement()
         .satisfies(
             warning -> assertThat(warning.text()).contains("failover to b,", "sessions of f1"));
-    cluster.f1("b").unprepared = null;
-    await().atMost(PATIENCE).until(() -> cluster.node("a").status().warnings().isEmpty());
+    cluster.farmEndpoint("b").unprepared = null;
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().warnings().isEmpty());
   }
 
   /**
@@ -91,27 +93,29 @@ class UnpreparedPoundTest {
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     makeUnprepared("b");
-    cluster.f1("b").refusals = 1;
-    cluster.f1("b").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
+    cluster.farmEndpoint("b").refusals = 1;
+    cluster.farmEndpoint("b").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
     cluster.log.refuseTransfers(true);
 
     cluster.log.crash("a");
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
-    await().atMost(PATIENCE).until(() -> trackWhy("b").matches(".*another member.*http f1: .*"));
-    assertThat(cluster.track("b")).isEqualTo("-254");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> trackValueReason("b").matches(".*another member.*http f1: .*"));
+    assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
 
     cluster.log.refuseTransfers(false);
-    await().atMost(PATIENCE).until(() -> cluster.track("c").equals("100"));
-    assertThat(cluster.track("b")).isEqualTo("-254");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("100"));
+    assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
     assertThat(cluster.log.leader()).isEqualTo("c");
     assertThat(cluster.log.transfers()).containsOnly("c");
   }
 
-  private String trackWhy(String member) {
+  private String trackValueReason(String member) {
     return cluster.node(member).status().address().trackWhy();
   }
 
@@ -137,12 +141,12 @@ class UnpreparedPoundTest {
     makeUnprepared("b");
     await()
         .during(Duration.ofMillis(500))
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.node("b").status().state() == NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b");
-    assertThat(cluster.node("b").status().warnings()).contains(WHY);
+    assertThat(cluster.node("b").status().warnings()).contains(UNPREPARED_WARNING);
 
-    cluster.f1("a").unprepared = null;
+    cluster.farmEndpoint("a").unprepared = null;
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b", "a");
   }
@@ -159,7 +163,7 @@ class UnpreparedPoundTest {
     makeUnprepared("a");
     await()
         .during(Duration.ofMillis(500))
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> "a".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).isEmpty();
   }
@@ -168,11 +172,11 @@ class UnpreparedPoundTest {
   void preparedMemberIsPreferredAsSuccessorEvenIfItLags() throws Exception {
     start("a", "b", "c", "d");
     cluster.electAndAwaitIngest("a");
-    cluster.log.cut("c");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCount("b", 1);
-    cluster.f1("d").sendsNoEvents = true;
-    await().atMost(PATIENCE).until(() -> problem("d") == Problem.DEAF);
+    cluster.log.isolate("c");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCount("b", 1);
+    cluster.farmEndpoint("d").sendsNoEvents = true;
+    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem("d") == Problem.DEAF);
     makeUnprepared("b");
     assertThat(sortedWorstSuccessorFirst("b", "c", "d")).containsExactly("d", "b", "c");
 

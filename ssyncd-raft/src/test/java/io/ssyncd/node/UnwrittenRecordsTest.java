@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -24,14 +24,14 @@ class UnwrittenRecordsTest extends PromotionFixture {
   private void leadWithSession() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
   }
 
   private String trackValueReason(String name) {
-    NodeStatus.AddressStatus told = cluster.node(name).status().address();
-    assertThat(told.track()).isEqualTo(100);
-    return told.trackWhy();
+    NodeStatus.AddressStatus addressStatus = cluster.node(name).status().address();
+    assertThat(addressStatus.track()).isEqualTo(100);
+    return addressStatus.trackWhy();
   }
 
   @Test
@@ -43,15 +43,17 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
     cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
     }
     cluster.electAndAwaitIngest("b");
-    assertThat(cluster.f1("b").localRecords).isEmpty();
+    assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
     assertThat(trackValueReason("b")).contains("1 record of http f1", "stopped");
 
     cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(PATIENCE).until(() -> cluster.f1("b").localRecords.size() == 1);
-    await().atMost(PATIENCE).until(() -> trackValueReason("b").endsWith("finished its promotion"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> trackValueReason("b").endsWith("finished its promotion"));
     assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
   }
 
@@ -83,8 +85,8 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.feeds = List.of(F2);
     cluster.start("c");
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     cluster.electAndAwaitIngest("c");
     assertThat(trackValueReason("c")).contains("1 record of http f1", "not configured");
     assertThat(cluster.hasWarning("a", WarningCode.NOT_WRITTEN)).isFalse();

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,13 +34,13 @@ class UpgradeGateTest {
   /**
    * An encoded member status message from a release that supports none of the newer record formats.
    */
-  private static final byte[] OF_AN_OLDER_RELEASE = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
+  private static final byte[] OLDER_RELEASE_STATUS = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
 
   @TempDir Path directory;
   private TestCluster cluster;
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -51,17 +51,17 @@ class UpgradeGateTest {
   }
 
   private boolean readsLabels(String leader) {
-    return cluster.f1(leader).intake.readsLabels();
+    return cluster.farmEndpoint(leader).intake.readsLabels();
   }
 
-  private void awaitOpen(String leader) {
-    await().atMost(PATIENCE).until(() -> readsLabels(leader));
+  private void awaitGateOpen(String leader) {
+    await().atMost(AWAIT_TIMEOUT).until(() -> readsLabels(leader));
   }
 
   /** Waits until member "a" has received a status message from the given member. */
   private void awaitStatusMessage(String member) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () ->
                 cluster.logs.get("a").members().stream()
@@ -83,8 +83,8 @@ class UpgradeGateTest {
     assertThat(gate.membersBlockingUpgrade(false, later)).as("the leader says so").isEmpty();
 
     start("w");
-    awaitOpen("a");
-    cluster.log.cut("b");
+    awaitGateOpen("a");
+    cluster.log.isolate("b");
     assertThat(readsLabels("a")).as("it has said so").isTrue();
     assertThat(cluster.node("a").status().awaited()).isEmpty();
   }
@@ -94,9 +94,9 @@ class UpgradeGateTest {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
-    awaitOpen("a");
+    awaitGateOpen("a");
     cluster.stop("c");
-    cluster.log.log("c").publish(OF_AN_OLDER_RELEASE);
+    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
     assertThat(readsLabels("a")).as("this term may have written some").isTrue();
 
     cluster.electAndAwaitIngest("b");
@@ -106,7 +106,7 @@ class UpgradeGateTest {
     assertThat(cluster.hasWarning("b", WarningCode.LAG)).isFalse();
 
     start("c");
-    awaitOpen("b");
+    awaitGateOpen("b");
     assertThat(cluster.node("b").status().awaited()).isEmpty();
   }
 
@@ -116,8 +116,8 @@ class UpgradeGateTest {
     start("a", "b");
     cluster.electAndAwaitIngest("a");
     assertThat(readsLabels("a")).isFalse();
-    cluster.f1("a").putRecord(LABELLED);
-    cluster.awaitCount("b", 1);
+    cluster.farmEndpoint("a").putRecord(LABELLED);
+    cluster.awaitSessionCount("b", 1);
     assertThat(readsLabels("a")).as("looked at once a term").isFalse();
 
     cluster.electAndAwaitIngest("b");
@@ -151,24 +151,24 @@ class UpgradeGateTest {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(TestCluster.F1, feed);
     start("a", "b");
-    cluster.log.log("c").publish(OF_AN_OLDER_RELEASE);
+    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
     cluster.electAndAwaitIngest("a");
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "a/b"), Bytes.utf8("k"));
 
     cluster.endpoint("a", feed).putRecord(new OpaqueRecord(key, 1, Bytes.EMPTY));
-    cluster.f1("a").putRecord(TestCluster.session("s", 1));
+    cluster.farmEndpoint("a").putRecord(TestCluster.session("s", 1));
 
-    cluster.awaitCount("b", 1);
+    cluster.awaitSessionCount("b", 1);
     assertThat(cluster.node("a").table().get(key)).isNull();
     assertThat(cluster.node("a").status().awaited()).containsExactly("c");
     assertThat(cluster.node("a").execute(new Entry.Operation.Clear(Kind.CUSTOM, null)))
-        .failsWithin(PATIENCE)
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("custom records")
         .withMessageContaining("Waiting for: c");
 
     start("c");
-    await().atMost(PATIENCE).until(() -> cluster.node("c").table().get(key) != null);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("c").table().get(key) != null);
     assertThat(cluster.node("a").status().awaited()).isEmpty();
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -39,18 +39,18 @@ class VipHandoverTest {
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.addresses.values().forEach(addresses -> addresses.remove(vip));
     cluster.close();
   }
 
   private void awaitTrack(String name, String value) {
-    await().atMost(PATIENCE).until(() -> cluster.track(name).equals(value));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(name).equals(value));
   }
 
   private void moveVip(String from, String to) {
@@ -70,10 +70,10 @@ class VipHandoverTest {
   @Test
   void aStoppingLeaderKeepsTheVipUntilItsSuccessorHasIt() throws Exception {
     CountDownLatch writes = new CountDownLatch(1);
-    cluster.f1("b").gate = writes;
-    cluster.f1("c").gate = writes;
+    cluster.farmEndpoint("b").gate = writes;
+    cluster.farmEndpoint("c").gate = writes;
     CompletableFuture<Void> stopped = CompletableFuture.runAsync(cluster.node("a")::close);
-    await().atMost(PATIENCE).until(() -> !cluster.log.transfers().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
     String successor = cluster.log.transfers().get(0);
     cluster.awaitState(successor, NodeState.WRITING);
     awaitTrack("a", "50");
@@ -89,7 +89,7 @@ class VipHandoverTest {
     awaitTrack(successor, "100");
     moveVip("a", successor);
     stopped.get();
-    assertThat(cluster.track("a")).isEqualTo("-254");
+    assertThat(cluster.readTrackValue("a")).isEqualTo("-254");
     assertThat(directory.resolve("track/a.alive")).doesNotExist();
   }
 
@@ -97,7 +97,7 @@ class VipHandoverTest {
   void leadershipReturnsToAHealthyHolderAfterAnUnplannedElection() {
     cluster.logs.get("b").electAfterTimeouts();
     cluster.log.elect("b");
-    await().atMost(PATIENCE).until(() -> cluster.log.transfers().equals(List.of("a")));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().equals(List.of("a")));
     cluster.awaitState("a", NodeState.INGESTING);
     awaitTrack("a", "100");
   }
@@ -114,30 +114,30 @@ class VipHandoverTest {
   @Test
   void aLeaderWithAStuckNodeThreadGivesUpLeadershipAndTheVip() {
     CompletableFuture<Void> gate = new CompletableFuture<>();
-    cluster.f1("a").nodeThreadGate = gate;
+    cluster.farmEndpoint("a").nodeThreadGate = gate;
     try {
       awaitTrack("a", "-50");
       assertThat(cluster.log.leader()).isNotEqualTo("a");
       awaitTrack(cluster.log.leader(), "100");
-      await().atMost(PATIENCE).until(() -> readinessOfA(MemberReadiness.DAEMON).isProblem());
+      await().atMost(AWAIT_TIMEOUT).until(() -> readinessOfA(MemberReadiness.DAEMON).isProblem());
       moveVip("a", cluster.log.leader());
     } finally {
       gate.complete(null);
     }
     awaitTrack("a", "-254");
-    await().atMost(PATIENCE).until(() -> !readinessOfA(MemberReadiness.DAEMON).isProblem());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !readinessOfA(MemberReadiness.DAEMON).isProblem());
   }
 
   @Test
   void aMemberIsNotReadyWhileItsTrackFileCannotBeWritten() throws Exception {
     Path obstacle = directory.resolve("track/.a.next");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .ignoreExceptions()
         .until(() -> Files.createDirectory(obstacle) != null);
-    await().atMost(PATIENCE).until(() -> readinessOfA(MemberReadiness.VIP).isProblem());
-    await().atMost(PATIENCE).until(() -> !cluster.log.transfers().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> readinessOfA(MemberReadiness.VIP).isProblem());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
     Files.delete(obstacle);
-    await().atMost(PATIENCE).until(() -> !readinessOfA(MemberReadiness.VIP).isProblem());
+    await().atMost(AWAIT_TIMEOUT).until(() -> !readinessOfA(MemberReadiness.VIP).isProblem());
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -19,20 +19,20 @@ class WitnessTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.startAll();
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   @Test
   void witnessTransfersLeadershipAndNeverOpensAnEpoch() {
     cluster.log.elect("w");
-    await().atMost(PATIENCE).until(() -> !"w".equals(cluster.log.leader()));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"w".equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitState("w", NodeState.FOLLOWER);
     assertThat(cluster.hosts.get("w").opened).isEmpty();
@@ -44,7 +44,7 @@ class WitnessTest {
   void witnessDoesNotChooseThePreviousLeaderAsSuccessor() {
     cluster.electAndAwaitIngest("a");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.node("w").status().members().get(0).appliedIndex() != null);
     cluster.log.elect("w");
     cluster.awaitState("b", NodeState.INGESTING);
@@ -55,9 +55,9 @@ class WitnessTest {
   void witnessRetriesAFailedLeadershipTransfer() {
     cluster.log.refuseTransfers(true);
     cluster.log.elect("w");
-    await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
-    await().atMost(PATIENCE).until(() -> !"w".equals(cluster.log.leader()));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !"w".equals(cluster.log.leader()));
   }
 
   @Test

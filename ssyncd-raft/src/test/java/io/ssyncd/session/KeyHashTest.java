@@ -11,17 +11,17 @@ import org.junit.jupiter.api.Test;
 class KeyHashTest {
   @Test
   void compareToIsConsistentWithEquals() {
-    RandomRecords drawn = RandomRecords.dense(8);
+    RandomRecords generator = RandomRecords.withRepeatingKeys(8);
     for (int i = 0; i < 20_000; i++) {
-      Scope farm = Scope.farm(drawn.below(2) == 0 ? "f1" : "f2");
-      HttpKey a = (HttpKey) drawn.key(farm);
-      HttpKey b = (HttpKey) drawn.key(farm);
-      assertThat(a.compareTo(b) == 0).as("%s", drawn).isEqualTo(a.equals(b));
+      Scope farm = Scope.farm(generator.nextInt(2) == 0 ? "f1" : "f2");
+      HttpKey a = (HttpKey) generator.key(farm);
+      HttpKey b = (HttpKey) generator.key(farm);
+      assertThat(a.compareTo(b) == 0).as("%s", generator).isEqualTo(a.equals(b));
       assertThat(Integer.signum(a.compareTo(b))).isEqualTo(-Integer.signum(b.compareTo(a)));
-      Scope table = Scope.table(drawn.below(2) == 0 ? "T1" : "T2");
-      RecentKey c = (RecentKey) drawn.key(table);
-      RecentKey d = (RecentKey) drawn.key(table);
-      assertThat(c.compareTo(d) == 0).as("%s", drawn).isEqualTo(c.equals(d));
+      Scope table = Scope.table(generator.nextInt(2) == 0 ? "T1" : "T2");
+      RecentKey c = (RecentKey) generator.key(table);
+      RecentKey d = (RecentKey) generator.key(table);
+      assertThat(c.compareTo(d) == 0).as("%s", generator).isEqualTo(c.equals(d));
     }
   }
 

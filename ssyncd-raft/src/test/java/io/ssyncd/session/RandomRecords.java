@@ -38,17 +38,17 @@ public final class RandomRecords {
   }
 
   /** Returns a generator whose keys rarely repeat. */
-  public static RandomRecords spread() {
+  public static RandomRecords withDistinctKeys() {
     return new RandomRecords(seedOfThisRun(), Integer.MAX_VALUE);
   }
 
   /** Returns a generator that reuses the given number of keys in each scope. */
-  public static RandomRecords dense(int keys) {
+  public static RandomRecords withRepeatingKeys(int keys) {
     return new RandomRecords(seedOfThisRun(), keys);
   }
 
-  /** Like {@link #dense(int)}, but with an explicit seed. */
-  public static RandomRecords dense(int keys, long seed) {
+  /** Like {@link #withRepeatingKeys(int)}, but with an explicit seed. */
+  public static RandomRecords withRepeatingKeys(int keys, long seed) {
     return new RandomRecords(seed, keys);
   }
 
@@ -62,11 +62,11 @@ public final class RandomRecords {
     return seed;
   }
 
-  public int below(int bound) {
+  public int nextInt(int bound) {
     return random.nextInt(bound);
   }
 
-  public long any() {
+  public long nextLong() {
     return random.nextLong();
   }
 
@@ -75,7 +75,7 @@ public final class RandomRecords {
   }
 
   public Scope scope() {
-    return scopes.get(below(scopes.size()));
+    return scopes.get(nextInt(scopes.size()));
   }
 
   public List<Scope> scopes() {
@@ -83,7 +83,7 @@ public final class RandomRecords {
   }
 
   public long id() {
-    return below(2) == 0 ? IDS[below(IDS.length)] : random.nextLong(HttpKey.MAX_ID + 1);
+    return nextInt(2) == 0 ? IDS[nextInt(IDS.length)] : random.nextLong(HttpKey.MAX_ID + 1);
   }
 
   public Bytes bytes(int length) {
@@ -94,12 +94,12 @@ public final class RandomRecords {
 
   public SessionKey key(Scope scope) {
     if (keys < Integer.MAX_VALUE) {
-      return key(scope, below(keys));
+      return key(scope, nextInt(keys));
     }
     if (scope.kind() == Kind.RECENT) {
-      return new RecentKey(scope.name(), bytes(below(2) == 0 ? 4 : 16));
+      return new RecentKey(scope.name(), bytes(nextInt(2) == 0 ? 4 : 16));
     }
-    int length = below(8) == 0 ? HttpKey.MAX_KEY_BYTES : 1 + below(40);
+    int length = nextInt(8) == 0 ? HttpKey.MAX_KEY_BYTES : 1 + nextInt(40);
     return scope.kind() == Kind.HTTP
         ? new HttpKey(scope.name(), id(), id(), bytes(length))
         : new OpaqueKey(scope, bytes(length));
@@ -121,18 +121,18 @@ public final class RandomRecords {
 
   public SessionRecord record(SessionKey key) {
     if (key instanceof HttpKey http) {
-      int length = below(8) == 0 ? HttpSession.MAX_ADDRESS_BYTES : below(16);
+      int length = nextInt(8) == 0 ? HttpSession.MAX_ADDRESS_BYTES : nextInt(16);
       return new HttpSession(http, id(), bytes(length), random.nextLong());
     }
     if (key instanceof OpaqueKey opaque) {
-      int length = below(50) == 0 ? OpaqueRecord.MAX_VALUE_BYTES : below(40);
+      int length = nextInt(50) == 0 ? OpaqueRecord.MAX_VALUE_BYTES : nextInt(40);
       return new OpaqueRecord(opaque, random.nextLong(), bytes(length));
     }
-    long[] stamps = new long[below(50) == 0 ? RecentEntry.MAX_STAMPS : 1 + below(20)];
+    long[] stamps = new long[nextInt(50) == 0 ? RecentEntry.MAX_STAMPS : 1 + nextInt(20)];
     for (int i = 0; i < stamps.length; i++) {
       stamps[i] = random.nextLong();
     }
-    return new RecentEntry((RecentKey) key, below(256), stamps);
+    return new RecentEntry((RecentKey) key, nextInt(256), stamps);
   }
 
   /**
@@ -141,7 +141,7 @@ public final class RandomRecords {
    */
   public Mutation mutation() {
     Scope scope = scope();
-    int what = below(200);
+    int what = nextInt(200);
     if (what == 0) {
       return new Mutation.ClearScope(scope);
     }

@@ -21,7 +21,7 @@ class ConcurrentReadersTest {
 
   @Test
   void readersSeeWholeBatchesOnly() throws Exception {
-    SessionTableFixture rig = SessionTableFixture.opened();
+    SessionTableFixture rig = SessionTableFixture.withOpenEpoch();
     AtomicBoolean done = new AtomicBoolean();
     CountDownLatch reading = new CountDownLatch(1);
     CompletableFuture<Integer> reads =

@@ -26,7 +26,7 @@ class RestoreTest {
   private static final long SAVED = 1_000;
   private static final UUID REQUEST = new UUID(7, 7);
 
-  private final SessionTableFixture rig = SessionTableFixture.opened();
+  private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 
   private static HttpSession session(String key, long atMs) {
     return new HttpSession(
@@ -38,8 +38,8 @@ class RestoreTest {
         new RecentKey("T", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) last)), 64, stampsMs);
   }
 
-  private Outcome step(RestoreStep step) {
-    return rig.apply(new Entry.Restore(REQUEST, step));
+  private Outcome applyStep(RestoreStep step) {
+    return fixture.apply(new Entry.Restore(REQUEST, step));
   }
 
   private static RestoreStep.Part part(int number, HttpSession... sessions) {
@@ -51,7 +51,7 @@ class RestoreTest {
   }
 
   private static RestoreStep.End end(int parts, HttpSession... sessions) {
-    SessionTableFixture sum = SessionTableFixture.opened();
+    SessionTableFixture sum = SessionTableFixture.withOpenEpoch();
     for (HttpSession each : sessions) {
       sum.apply(new Mutation.Put(each));
     }
@@ -59,118 +59,119 @@ class RestoreTest {
         parts, sessions.length, Long.parseUnsignedLong(sum.table.copy().digest(), 16));
   }
 
-  private void live(HttpSession... sessions) {
+  private void putSessions(HttpSession... sessions) {
     for (HttpSession each : sessions) {
-      rig.apply(new Mutation.Put(each));
+      fixture.apply(new Mutation.Put(each));
     }
   }
 
   @Test
   void restoreReplacesTheStateAtomicallyAtTheEndStep() {
-    live(session("old", 5));
+    putSessions(session("old", 5));
     HttpSession one = session("one", 10);
     HttpSession two = session("two", 20);
-    step(new RestoreStep.Begin(SAVED));
-    assertThat(step(part(1, one))).isEqualTo(Outcome.APPLIED);
-    assertThat(step(part(2, two))).isEqualTo(Outcome.APPLIED);
-    assertThat(rig.table.records(Scope.farm("f1"))).containsExactly(session("old", 5));
-    assertThat(rig.table.restoring().orElseThrow().records()).isEqualTo(2);
-    assertThat(step(end(2, one, two))).isEqualTo(Outcome.APPLIED);
-    assertThat(rig.table.records(Scope.farm("f1"))).containsExactlyInAnyOrder(one, two);
-    assertThat(rig.table.restoring()).isEmpty();
+    applyStep(new RestoreStep.Begin(SAVED));
+    assertThat(applyStep(part(1, one))).isEqualTo(Outcome.APPLIED);
+    assertThat(applyStep(part(2, two))).isEqualTo(Outcome.APPLIED);
+    assertThat(fixture.table.records(Scope.farm("f1"))).containsExactly(session("old", 5));
+    assertThat(fixture.table.restoring().orElseThrow().records()).isEqualTo(2);
+    assertThat(applyStep(end(2, one, two))).isEqualTo(Outcome.APPLIED);
+    assertThat(fixture.table.records(Scope.farm("f1"))).containsExactlyInAnyOrder(one, two);
+    assertThat(fixture.table.restoring()).isEmpty();
   }
 
   @Test
   void restoreKeepsOnlyRecordsUsedAfterTheSave() {
-    live(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
-    rig.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
+    putSessions(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
+    fixture.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);
     HttpSession older = session("older", 3);
     HttpSession gone = session("gone", 4);
-    step(new RestoreStep.Begin(SAVED));
-    step(part(1, same, older, gone));
-    step(end(1, same, older, gone));
-    assertThat(rig.table.records(Scope.farm("f1")))
+    applyStep(new RestoreStep.Begin(SAVED));
+    applyStep(part(1, same, older, gone));
+    applyStep(end(1, same, older, gone));
+    assertThat(fixture.table.records(Scope.farm("f1")))
         .containsExactlyInAnyOrder(
             session("same", SAVED + 1), older, session("new", SAVED + 2), gone);
-    assertThat(rig.table.records(Scope.table("T"))).containsExactly(entry(1, 5, SAVED + 1, 7));
+    assertThat(fixture.table.records(Scope.table("T"))).containsExactly(entry(1, 5, SAVED + 1, 7));
   }
 
   @Test
   void batchesInFlightDuringARestoreAreRejectedAsStale() {
-    live(session("a", 1));
-    step(new RestoreStep.Begin(SAVED));
-    step(end(0));
-    assertThat(rig.table.count(Kind.HTTP)).isZero();
-    long epoch = rig.table.epoch();
-    assertThat(rig.table.ingester()).isNull();
-    assertThat(rig.apply(new Entry.Batch("lb1", 1, 2, List.of(new Mutation.Put(session("b", 2))))))
-        .isEqualTo(Outcome.STALE_EPOCH);
-    assertThat(rig.table.count(Kind.HTTP)).isZero();
-    rig.apply(new Entry.Open("lb1", new UUID(0, 2)));
-    assertThat(rig.table.epoch()).isGreaterThan(epoch);
+    putSessions(session("a", 1));
+    applyStep(new RestoreStep.Begin(SAVED));
+    applyStep(end(0));
+    assertThat(fixture.table.count(Kind.HTTP)).isZero();
+    long epoch = fixture.table.epoch();
+    assertThat(fixture.table.ingester()).isNull();
     assertThat(
-            rig.apply(
+            fixture.apply(new Entry.Batch("lb1", 1, 2, List.of(new Mutation.Put(session("b", 2))))))
+        .isEqualTo(Outcome.STALE_EPOCH);
+    assertThat(fixture.table.count(Kind.HTTP)).isZero();
+    fixture.apply(new Entry.Open("lb1", new UUID(0, 2)));
+    assertThat(fixture.table.epoch()).isGreaterThan(epoch);
+    assertThat(
+            fixture.apply(
                 new Entry.Batch(
-                    "lb1", rig.table.epoch(), 1, List.of(new Mutation.Put(session("b", 2))))))
+                    "lb1", fixture.table.epoch(), 1, List.of(new Mutation.Put(session("b", 2))))))
         .isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void detectsDuplicateAndOutOfOrderRestoreSteps() {
     HttpSession one = session("one", 10);
-    assertThat(step(part(1, one))).as("without a begin").isEqualTo(Outcome.STALE_EPOCH);
-    step(new RestoreStep.Begin(SAVED));
-    assertThat(step(new RestoreStep.Begin(SAVED))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(step(part(2, one))).isEqualTo(Outcome.GAP);
-    assertThat(step(part(1, one))).isEqualTo(Outcome.APPLIED);
-    assertThat(step(part(1, one))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(step(end(1, one))).isEqualTo(Outcome.APPLIED);
-    assertThat(step(end(1, one))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(step(new RestoreStep.Begin(SAVED))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(rig.table.restoring()).isEmpty();
+    assertThat(applyStep(part(1, one))).as("without a begin").isEqualTo(Outcome.STALE_EPOCH);
+    applyStep(new RestoreStep.Begin(SAVED));
+    assertThat(applyStep(new RestoreStep.Begin(SAVED))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(applyStep(part(2, one))).isEqualTo(Outcome.GAP);
+    assertThat(applyStep(part(1, one))).isEqualTo(Outcome.APPLIED);
+    assertThat(applyStep(part(1, one))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(applyStep(end(1, one))).isEqualTo(Outcome.APPLIED);
+    assertThat(applyStep(end(1, one))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(applyStep(new RestoreStep.Begin(SAVED))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(fixture.table.restoring()).isEmpty();
   }
 
   @Test
   void mismatchedEndStepLeavesTheStateUnchanged() {
-    live(session("old", 5));
+    putSessions(session("old", 5));
     HttpSession one = session("one", 10);
-    step(new RestoreStep.Begin(SAVED));
-    step(part(1, one));
-    assertThat(step(end(2, one))).isEqualTo(Outcome.GAP);
-    assertThat(step(end(1, one, session("two", 1)))).isEqualTo(Outcome.GAP);
-    assertThat(step(end(1, session("one", 11)))).isEqualTo(Outcome.GAP);
-    assertThat(rig.table.records(Scope.farm("f1"))).containsExactly(session("old", 5));
-    assertThat(rig.table.ingester()).isEqualTo("lb1");
-    assertThat(step(end(1, one))).isEqualTo(Outcome.APPLIED);
+    applyStep(new RestoreStep.Begin(SAVED));
+    applyStep(part(1, one));
+    assertThat(applyStep(end(2, one))).isEqualTo(Outcome.GAP);
+    assertThat(applyStep(end(1, one, session("two", 1)))).isEqualTo(Outcome.GAP);
+    assertThat(applyStep(end(1, session("one", 11)))).isEqualTo(Outcome.GAP);
+    assertThat(fixture.table.records(Scope.farm("f1"))).containsExactly(session("old", 5));
+    assertThat(fixture.table.ingester()).isEqualTo("lb1");
+    assertThat(applyStep(end(1, one))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void newRestoreReplacesAPendingOneAndAbandonDiscardsIt() {
-    step(new RestoreStep.Begin(SAVED));
-    step(part(1, session("one", 1)));
+    applyStep(new RestoreStep.Begin(SAVED));
+    applyStep(part(1, session("one", 1)));
     UUID other = new UUID(8, 8);
-    rig.apply(new Entry.Restore(other, new RestoreStep.Begin(SAVED)));
-    assertThat(rig.table.restoring().orElseThrow().records()).isZero();
-    assertThat(step(part(2, session("two", 1)))).isEqualTo(Outcome.STALE_EPOCH);
-    assertThat(step(new RestoreStep.Abandon())).isEqualTo(Outcome.STALE_EPOCH);
-    assertThat(rig.table.restoring()).isPresent();
-    rig.apply(new Entry.Restore(other, new RestoreStep.Abandon()));
-    assertThat(rig.table.restoring()).isEmpty();
-    assertThat(rig.table.ingester()).isEqualTo("lb1");
+    fixture.apply(new Entry.Restore(other, new RestoreStep.Begin(SAVED)));
+    assertThat(fixture.table.restoring().orElseThrow().records()).isZero();
+    assertThat(applyStep(part(2, session("two", 1)))).isEqualTo(Outcome.STALE_EPOCH);
+    assertThat(applyStep(new RestoreStep.Abandon())).isEqualTo(Outcome.STALE_EPOCH);
+    assertThat(fixture.table.restoring()).isPresent();
+    fixture.apply(new Entry.Restore(other, new RestoreStep.Abandon()));
+    assertThat(fixture.table.restoring()).isEmpty();
+    assertThat(fixture.table.ingester()).isEqualTo("lb1");
   }
 
   @Test
   void pendingRestoreIsIncludedInDigestAndSnapshots() throws Exception {
-    String before = rig.table.digest();
-    step(new RestoreStep.Begin(SAVED));
-    String begun = rig.table.digest();
+    String before = fixture.table.digest();
+    applyStep(new RestoreStep.Begin(SAVED));
+    String begun = fixture.table.digest();
     HttpSession one = session("one", 10);
-    step(part(1, one));
-    assertThat(List.of(before, begun, rig.table.digest())).doesNotHaveDuplicates();
-    rig.table = SessionTableFixture.restored(rig.snapshot());
-    assertThat(step(part(1, one))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(step(end(1, one))).isEqualTo(Outcome.APPLIED);
-    assertThat(rig.table.records(Scope.farm("f1"))).containsExactly(one);
+    applyStep(part(1, one));
+    assertThat(List.of(before, begun, fixture.table.digest())).doesNotHaveDuplicates();
+    fixture.table = SessionTableFixture.fromSnapshot(fixture.snapshot());
+    assertThat(applyStep(part(1, one))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(applyStep(end(1, one))).isEqualTo(Outcome.APPLIED);
+    assertThat(fixture.table.records(Scope.farm("f1"))).containsExactly(one);
   }
 }

@@ -21,20 +21,20 @@ import org.junit.jupiter.api.Test;
  * the offset of the corruption.
  */
 class SavedTableTest {
-  private final RandomRecords drawn = RandomRecords.spread();
-  private final SessionTableFixture rig = SessionTableFixture.opened();
+  private final RandomRecords generator = RandomRecords.withDistinctKeys();
+  private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 
-  private byte[] saved(int records) throws IOException {
+  private byte[] saveRandomRecords(int records) throws IOException {
     for (int i = 0; i < records; i++) {
       Scope scope = i % 3 == 0 ? Scope.table("T" + i % 2) : Scope.farm("f" + i % 2);
-      SessionRecord record = drawn.record(scope);
-      while (RecordCodec.size(record) > 1000 || rig.table.get(record.key()) != null) {
-        record = drawn.record(scope);
+      SessionRecord record = generator.record(scope);
+      while (RecordCodec.size(record) > 1000 || fixture.table.get(record.key()) != null) {
+        record = generator.record(scope);
       }
-      rig.apply(new Mutation.Put(record));
+      fixture.apply(new Mutation.Put(record));
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    SavedTable unused = SavedTableWriter.write("prod", "lb1", 77, rig.table.copy(), bytes);
+    SavedTable unused = SavedTableWriter.write("prod", "lb1", 77, fixture.table.copy(), bytes);
     return bytes.toByteArray();
   }
 
@@ -49,34 +49,34 @@ class SavedTableTest {
 
   @Test
   void savedRecordsAreReadBack() throws Exception {
-    byte[] file = saved(6_000);
+    byte[] file = saveRandomRecords(6_000);
     SavedTable header = new SavedTableReader(new ByteArrayInputStream(file)).header();
     assertThat(header.cluster()).isEqualTo("prod");
     assertThat(header.member()).isEqualTo("lb1");
-    assertThat(header.index()).isEqualTo(rig.table.appliedIndex());
+    assertThat(header.index()).isEqualTo(fixture.table.appliedIndex());
     assertThat(header.epoch()).isEqualTo(1);
     assertThat(header.savedAtMs()).isEqualTo(77);
     assertThat(header.records()).isEqualTo(6_000);
     assertThat(read(file))
-        .as("%s", drawn)
+        .as("%s", generator)
         .containsExactlyInAnyOrderElementsOf(
-            rig.table.copy().records().values().stream().flatMap(List::stream).toList());
+            fixture.table.copy().records().values().stream().flatMap(List::stream).toList());
   }
 
   @Test
   void anEmptyTableIsSavedToo() throws Exception {
-    assertThat(read(saved(0))).isEmpty();
+    assertThat(read(saveRandomRecords(0))).isEmpty();
   }
 
   @Test
   void detectsEveryFlippedByteAndReportsAnOffset() throws Exception {
-    byte[] file = saved(30);
+    byte[] file = saveRandomRecords(30);
     for (int at = 0; at < file.length; at++) {
       for (int flip : new int[] {1, 0x80, 0xFF}) {
         byte[] damaged = file.clone();
         damaged[at] ^= (byte) flip;
         assertThatThrownBy(() -> read(damaged))
-            .as("%s, byte %s", drawn, at)
+            .as("%s, byte %s", generator, at)
             .isInstanceOf(UnusableSnapshotException.class)
             .hasMessageContaining("byte ");
       }
@@ -85,7 +85,7 @@ class SavedTableTest {
 
   @Test
   void everyTruncationIsFound() throws Exception {
-    byte[] file = saved(30);
+    byte[] file = saveRandomRecords(30);
     for (int length = 0; length < file.length; length++) {
       byte[] cut = Arrays.copyOf(file, length);
       assertThatThrownBy(() -> read(cut)).isInstanceOf(UnusableSnapshotException.class);
@@ -96,7 +96,7 @@ class SavedTableTest {
 
   @Test
   void reportsCorruptionNearItsOffset() throws Exception {
-    byte[] file = saved(6_000);
+    byte[] file = saveRandomRecords(6_000);
     file[file.length / 2] ^= 1;
     assertThatThrownBy(() -> read(file))
         .satisfies(
@@ -110,7 +110,7 @@ class SavedTableTest {
 
   @Test
   void rejectsANewerFormatVersion() throws Exception {
-    byte[] file = saved(1);
+    byte[] file = saveRandomRecords(1);
     file[9] = 3;
     assertThatThrownBy(() -> read(file))
         .isInstanceOf(UnusableSnapshotException.class)

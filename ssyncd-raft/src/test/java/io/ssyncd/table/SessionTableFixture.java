@@ -20,10 +20,10 @@ final class SessionTableFixture {
   private long sequence;
 
   /** Returns a fixture in which member lb1 has opened an epoch and may therefore commit records. */
-  static SessionTableFixture opened() {
-    SessionTableFixture rig = new SessionTableFixture();
-    rig.apply(new Entry.Open("lb1", new UUID(0, 1)));
-    return rig;
+  static SessionTableFixture withOpenEpoch() {
+    SessionTableFixture fixture = new SessionTableFixture();
+    fixture.apply(new Entry.Open("lb1", new UUID(0, 1)));
+    return fixture;
   }
 
   Outcome apply(Entry entry) {
@@ -48,7 +48,7 @@ final class SessionTableFixture {
     }
   }
 
-  static SessionTable restored(byte[] snapshot) throws IOException {
+  static SessionTable fromSnapshot(byte[] snapshot) throws IOException {
     SessionTable table = new SessionTable();
     table.readSnapshot(new ByteArrayInputStream(snapshot));
     return table;

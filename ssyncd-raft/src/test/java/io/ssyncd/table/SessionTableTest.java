@@ -31,7 +31,7 @@ class SessionTableTest {
     return table.apply(++index, EntryCodec.encode(entry));
   }
 
-  private Entry.Open open(String member) {
+  private Entry.Open openEpoch(String member) {
     Entry.Open open = new Entry.Open(member, UUID.randomUUID());
     assertThat(apply(open)).isEqualTo(Outcome.APPLIED);
     return open;
@@ -55,8 +55,8 @@ class SessionTableTest {
   }
 
   @Test
-  void batchesOfTheIngesterAreAppliedInTheirOrder() {
-    open("lb1");
+  void leadersBatchesAreAppliedInOrder() {
+    openEpoch("lb1");
     assertThat(apply(batch("lb1", 11, 1, "a", "b"))).isEqualTo(Outcome.APPLIED);
     assertThat(apply(batch("lb1", 11, 2, "c"))).isEqualTo(Outcome.APPLIED);
     assertThat(table.counts()).containsExactly(Map.entry(Scope.farm("f1"), 3));
@@ -73,7 +73,7 @@ class SessionTableTest {
 
   @Test
   void countsSessionsByServiceAndReturnsStableRecordLists() {
-    open("lb1");
+    openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a", "b"));
     HttpSession other =
         new HttpSession(
@@ -91,7 +91,7 @@ class SessionTableTest {
 
   @Test
   void whenABatchIsCommittedTwice_thenItIsAppliedOnce() {
-    open("lb1");
+    openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String digest = table.digest();
     assertThat(apply(batch("lb1", 11, 1, "b"))).isEqualTo(Outcome.DUPLICATE);
@@ -102,7 +102,7 @@ class SessionTableTest {
 
   @Test
   void whenABatchIsMissing_thenTheNextIsAGap() {
-    open("lb1");
+    openEpoch("lb1");
     String digest = table.digest();
     assertThat(apply(batch("lb1", 11, 2, "a"))).isEqualTo(Outcome.GAP);
     assertThat(apply(batch("lb1", 11, Long.MAX_VALUE, "a"))).isEqualTo(Outcome.GAP);
@@ -111,9 +111,9 @@ class SessionTableTest {
 
   @Test
   void aDeposedLeadersBatchChangesNothing() {
-    open("lb1");
+    openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
-    open("lb2");
+    openEpoch("lb2");
     String digest = table.digest();
     assertThat(apply(batch("lb1", 11, 2, "b"))).isEqualTo(Outcome.STALE_EPOCH);
     assertThat(apply(batch("lb1", 13, 1, "b"))).isEqualTo(Outcome.STALE_EPOCH);
@@ -131,28 +131,28 @@ class SessionTableTest {
 
   @Test
   void lateOpenEntryStartsANewEpochAndMakesOtherBatchesStale() {
-    open("lb2");
-    open("lb1");
+    openEpoch("lb2");
+    openEpoch("lb1");
     assertThat(apply(batch("lb2", 11, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
     assertThat(apply(batch("lb1", 12, 1, "a"))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void whenAnOpenIsCommittedTwice_thenTheEpochStaysThatOfTheFirst() {
-    Entry.Open first = open("lb1");
+    Entry.Open first = openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     assertThat(apply(first)).isEqualTo(Outcome.DUPLICATE);
     assertThat(table.epoch()).isEqualTo(11);
     assertThat(table.appliedAt(first.request())).hasValue(11);
     assertThat(apply(batch("lb1", 11, 2, "b"))).isEqualTo(Outcome.APPLIED);
-    open("lb2");
+    openEpoch("lb2");
     assertThat(apply(first)).isEqualTo(Outcome.DUPLICATE);
     assertThat(table.ingester()).isEqualTo("lb2");
   }
 
   @Test
   void aCommandTakesEffectOnce() {
-    open("lb1");
+    openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     Entry.Command clear = command(new Entry.Operation.Clear(Kind.HTTP, null));
     assertThat(apply(clear)).isEqualTo(Outcome.APPLIED);
@@ -190,7 +190,7 @@ class SessionTableTest {
 
   @Test
   void clearDropsTheScopeOrTheKindAndNoMore() {
-    open("lb1");
+    openEpoch("lb1");
     Entry.Batch batch = batch("lb1", 11, 1, "a");
     List<Mutation> mutations = new ArrayList<>(batch.mutations());
     mutations.add(
@@ -211,13 +211,13 @@ class SessionTableTest {
 
   @Test
   void purgeAppliesRegardlessOfTheEpoch() {
-    open("lb1");
+    openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String key = table.records(Scope.farm("f1")).get(0).key().toString();
     Entry.Purge purge =
         new Entry.Purge(
             List.of(new Mutation.Delete(table.records(Scope.farm("f1")).get(0).key())), 7, true);
-    open("lb2");
+    openEpoch("lb2");
     assertThat(apply(purge)).isEqualTo(Outcome.APPLIED);
     assertThat(table.records(Scope.farm("f1"))).noneMatch(r -> r.key().toString().equals(key));
     assertThat(table.digest(Scope.farm("f1"))).isEqualTo("0".repeat(16));
@@ -226,22 +226,22 @@ class SessionTableTest {
 
   @Test
   void marksKeepTheDigestOfTheirIndex() {
-    open("lb1");
+    openEpoch("lb1");
     String before = table.digest();
     UUID request = UUID.randomUUID();
     assertThat(apply(new Entry.Mark(request))).isEqualTo(Outcome.APPLIED);
     apply(batch("lb1", 11, 1, "a"));
     assertThat(table.marks()).containsExactly(new TableMark(request, 12, before));
-    for (int i = 0; i < TableState.MAX_MARKS; i++) {
+    for (int i = 0; i < TableState.MAX_DIGEST_CHECKPOINTS; i++) {
       apply(new Entry.Mark(UUID.randomUUID()));
     }
-    assertThat(table.marks()).hasSize(TableState.MAX_MARKS);
+    assertThat(table.marks()).hasSize(TableState.MAX_DIGEST_CHECKPOINTS);
     assertThat(table.marks().get(0).index()).isEqualTo(14);
   }
 
   @Test
   void malformedEntryIsCountedAndSkipped() {
-    open("lb1");
+    openEpoch("lb1");
     String digest = table.digest();
     assertThat(table.apply(++index, new byte[] {1, 1})).isEqualTo(Outcome.MALFORMED);
     assertThat(table.entries(Outcome.MALFORMED)).isEqualTo(1);
@@ -251,7 +251,7 @@ class SessionTableTest {
 
   @Test
   void anEntryOfANewerReleaseIsNotSkipped() {
-    open("lb1");
+    openEpoch("lb1");
     assertThatThrownBy(() -> table.apply(12, new byte[] {3, 1}))
         .isInstanceOf(UnsupportedEntryException.class);
     assertThat(table.appliedIndex()).isEqualTo(11);
@@ -259,23 +259,23 @@ class SessionTableTest {
 
   @Test
   void rejectsANonIncreasingLogIndex() {
-    Entry.Open open = open("lb1");
+    Entry.Open open = openEpoch("lb1");
     assertThatThrownBy(() -> table.apply(11, EntryCodec.encode(open)))
         .isInstanceOf(IllegalStateException.class);
   }
 
   @Test
   void listenersAreNotifiedOfEveryEntry() {
-    List<String> heard = new ArrayList<>();
-    table.onApplied((at, entry, outcome) -> heard.add(at + " " + entry + " " + outcome));
+    List<String> notifications = new ArrayList<>();
+    table.onApplied((at, entry, outcome) -> notifications.add(at + " " + entry + " " + outcome));
     table.onApplied(
         (at, entry, outcome) -> {
           throw new IllegalStateException("a listener's bug");
         });
-    Entry.Open open = open("lb1");
+    Entry.Open open = openEpoch("lb1");
     apply(open);
     table.apply(++index, new byte[0]);
-    assertThat(heard)
+    assertThat(notifications)
         .containsExactly(
             "11 " + open + " APPLIED", "12 " + open + " DUPLICATE", "13 null MALFORMED");
   }
@@ -285,10 +285,10 @@ class SessionTableTest {
     CompletableFuture<Long> second = table.awaitApplied(12);
     CompletableFuture<Long> first = table.awaitApplied(5);
     assertThat(first).isNotDone();
-    open("lb1");
+    openEpoch("lb1");
     assertThat(first).isCompletedWithValue(11L);
     assertThat(second).isNotDone();
-    open("lb1");
+    openEpoch("lb1");
     assertThat(second).isCompletedWithValue(12L);
     assertThat(table.awaitApplied(12)).isCompletedWithValue(12L);
     assertThat(table.waiting()).isZero();

@@ -32,62 +32,63 @@ import org.junit.jupiter.api.Test;
 class SnapshotTest {
   private static final int CRC_BYTES = 4;
 
-  private final RandomRecords drawn = RandomRecords.spread();
-  private final SessionTableFixture rig = sample(drawn, 30);
+  private final RandomRecords generator = RandomRecords.withDistinctKeys();
+  private final SessionTableFixture fixture = sample(generator, 30);
 
-  private static SessionTableFixture sample(RandomRecords drawn, int records) {
-    SessionTableFixture rig = SessionTableFixture.opened();
-    rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.farm("f1"))));
-    rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StopFeed(Feed.RECENT)));
+  private static SessionTableFixture sample(RandomRecords generator, int records) {
+    SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
+    fixture.apply(
+        new Entry.Command(generator.uuid(), new Entry.Operation.StartFeed(Feed.farm("f1"))));
+    fixture.apply(new Entry.Command(generator.uuid(), new Entry.Operation.StopFeed(Feed.RECENT)));
     for (int i = 0; i < records; i++) {
       // Skip long records, because the tests corrupt every byte of the snapshot in turn.
       Scope scope = i % 3 == 0 ? Scope.table("T" + i % 2) : Scope.farm("f" + i % 2);
-      SessionRecord record = drawn.record(scope);
+      SessionRecord record = generator.record(scope);
       while (RecordCodec.size(record) > 1000) {
-        record = drawn.record(scope);
+        record = generator.record(scope);
       }
-      rig.apply(new Mutation.Put(record));
+      fixture.apply(new Mutation.Put(record));
     }
-    rig.apply(new Entry.Mark(drawn.uuid()));
-    return rig;
+    fixture.apply(new Entry.Mark(generator.uuid()));
+    return fixture;
   }
 
   @Test
   void snapshotRestoresTheCompleteState() throws Exception {
-    SessionTable read = SessionTableFixture.restored(rig.snapshot());
-    assertThat(read.digest()).as("%s", drawn).isEqualTo(rig.table.digest());
-    assertThat(read.counts()).isEqualTo(rig.table.counts());
+    SessionTable read = SessionTableFixture.fromSnapshot(fixture.snapshot());
+    assertThat(read.digest()).as("%s", generator).isEqualTo(fixture.table.digest());
+    assertThat(read.counts()).isEqualTo(fixture.table.counts());
     assertThat(read.startedFeeds()).containsExactly(Feed.farm("f1"));
     assertThat(read.stoppedFeeds()).containsExactly(Feed.RECENT);
-    assertThat(read.appliedIndex()).isEqualTo(rig.table.appliedIndex());
+    assertThat(read.appliedIndex()).isEqualTo(fixture.table.appliedIndex());
     assertThat(read.epoch()).isEqualTo(1);
     assertThat(read.ingester()).isEqualTo("lb1");
     assertThat(read.sequence()).isEqualTo(30);
-    assertThat(read.marks()).hasSize(1).isEqualTo(rig.table.marks());
+    assertThat(read.marks()).hasSize(1).isEqualTo(fixture.table.marks());
     assertThat(read.appliedAt(new UUID(0, 1))).hasValue(1);
-    rig.table = read;
-    assertThat(rig.apply(new Mutation.ClearScope(Scope.farm("f1")))).isEqualTo(Outcome.APPLIED);
+    fixture.table = read;
+    assertThat(fixture.apply(new Mutation.ClearScope(Scope.farm("f1")))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void snapshotExcludesChangesAppliedAfterItWasTaken() throws Exception {
-    String digest = rig.table.digest();
-    StateMachine.Snapshot taken = rig.table.takeSnapshot();
+    String digest = fixture.table.digest();
+    StateMachine.Snapshot taken = fixture.table.takeSnapshot();
     for (int i = 0; i < 100; i++) {
-      rig.apply(drawn.mutation());
+      fixture.apply(generator.mutation());
     }
-    rig.apply(new Entry.Open("lb2", drawn.uuid()));
+    fixture.apply(new Entry.Open("lb2", generator.uuid()));
     ByteArrayOutputStream written = new ByteArrayOutputStream();
     taken.writeTo(written);
-    assertThat(SessionTableFixture.restored(written.toByteArray()).digest())
-        .as("%s", drawn)
+    assertThat(SessionTableFixture.fromSnapshot(written.toByteArray()).digest())
+        .as("%s", generator)
         .isEqualTo(digest);
-    assertThat(rig.table.digest()).as("%s", drawn).isNotEqualTo(digest);
+    assertThat(fixture.table.digest()).as("%s", generator).isNotEqualTo(digest);
   }
 
   @Test
   void anEmptyTableComesBackEmpty() throws Exception {
-    SessionTable read = SessionTableFixture.restored(new SessionTableFixture().snapshot());
+    SessionTable read = SessionTableFixture.fromSnapshot(new SessionTableFixture().snapshot());
     assertThat(read.counts()).isEmpty();
     assertThat(read.ingester()).isNull();
     assertThat(read.digest()).isEqualTo(new SessionTable().digest());
@@ -96,23 +97,24 @@ class SnapshotTest {
   @Test
   void requestsAreForgottenInTheSameOrderAfterASnapshot() throws Exception {
     for (int i = 0; i < AppliedRequests.MAX_REQUESTS; i++) {
-      rig.apply(new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.RECENT)));
+      fixture.apply(
+          new Entry.Command(generator.uuid(), new Entry.Operation.StartFeed(Feed.RECENT)));
     }
-    SessionTable read = SessionTableFixture.restored(rig.snapshot());
+    SessionTable read = SessionTableFixture.fromSnapshot(fixture.snapshot());
     SessionTableFixture other = new SessionTableFixture();
     other.table = read;
     for (int i = 0; i < 10; i++) {
-      Entry next = new Entry.Command(drawn.uuid(), new Entry.Operation.StartFeed(Feed.RECENT));
-      rig.apply(next);
+      Entry next = new Entry.Command(generator.uuid(), new Entry.Operation.StartFeed(Feed.RECENT));
+      fixture.apply(next);
       other.apply(next);
-      assertThat(read.digest()).as("%s", drawn).isEqualTo(rig.table.digest());
+      assertThat(read.digest()).as("%s", generator).isEqualTo(fixture.table.digest());
     }
   }
 
   @Test
   void aSlowStreamIsReadToItsEnd() throws Exception {
     InputStream slow =
-        new FilterInputStream(new ByteArrayInputStream(rig.snapshot())) {
+        new FilterInputStream(new ByteArrayInputStream(fixture.snapshot())) {
           @Override
           public int read(byte[] to, int offset, int length) throws IOException {
             return super.read(to, offset, Math.min(length, 7));
@@ -120,7 +122,7 @@ class SnapshotTest {
         };
     SessionTable read = new SessionTable();
     read.readSnapshot(slow);
-    assertThat(read.digest()).isEqualTo(rig.table.digest());
+    assertThat(read.digest()).isEqualTo(fixture.table.digest());
   }
 
   @Test
@@ -138,14 +140,14 @@ class SnapshotTest {
           }
         });
     var waiting = read.awaitApplied(2);
-    read.readSnapshot(new ByteArrayInputStream(rig.snapshot()));
-    assertThat(restored).containsExactly(rig.table.appliedIndex());
-    assertThat(waiting).isCompletedWithValue(rig.table.appliedIndex());
+    read.readSnapshot(new ByteArrayInputStream(fixture.snapshot()));
+    assertThat(restored).containsExactly(fixture.table.appliedIndex());
+    assertThat(waiting).isCompletedWithValue(fixture.table.appliedIndex());
   }
 
   @Test
   void everyFlippedByteIsFoundAndTheOldStateStays() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     for (int at = 0; at < snapshot.length; at++) {
       for (int flip : new int[] {1, 0x80, 0xFF}) {
         byte[] damaged = snapshot.clone();
@@ -157,7 +159,7 @@ class SnapshotTest {
 
   @Test
   void everyTruncationIsFound() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     for (int length = 0; length < snapshot.length; length++) {
       assertRejected(Arrays.copyOf(snapshot, length));
     }
@@ -165,7 +167,7 @@ class SnapshotTest {
 
   @Test
   void bytesAfterTheEndAreFound() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     assertThat(assertRejected(Arrays.copyOf(snapshot, snapshot.length + 1)))
         .hasMessageContaining("follows the end")
         .hasMessageContaining("byte " + snapshot.length);
@@ -173,14 +175,14 @@ class SnapshotTest {
 
   @Test
   void rejectsAnUnsupportedSnapshotVersion() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     snapshot[9] = 4;
     assertThat(assertRejected(snapshot)).hasMessageContainingAll("version 4", "up to 3");
   }
 
   @Test
   void digestDetectsCorruptRecordsWithAValidChecksum() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     int lastByteOfARecord = snapshot.length - CRC_BYTES - 8 - 1;
     snapshot[lastByteOfARecord] ^= 1;
     assertThat(assertRejected(withValidChecksum(snapshot))).hasMessageContaining("digest");
@@ -188,7 +190,7 @@ class SnapshotTest {
 
   @Test
   void corruptCountsCauseNoLargeAllocation() {
-    byte[] snapshot = rig.snapshot();
+    byte[] snapshot = fixture.snapshot();
     int counts = 8 + 2 + 3 * 8 + 1 + 4;
     for (int at = counts; at + 4 < snapshot.length; at++) {
       for (int count : new int[] {Integer.MAX_VALUE, -1, 1 << 24}) {
@@ -224,7 +226,7 @@ class SnapshotTest {
             throw new IOException("No space left on device");
           }
         };
-    assertThatThrownBy(() -> rig.table.writeSnapshot(full))
+    assertThatThrownBy(() -> fixture.table.writeSnapshot(full))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("No space");
   }
@@ -234,24 +236,24 @@ class SnapshotTest {
    * exception.
    */
   private Throwable assertRejected(byte[] snapshot) {
-    String before = held.table.digest();
+    String before = restoreTarget.table.digest();
     Throwable thrown =
-        catchThrowable(() -> held.table.readSnapshot(new ByteArrayInputStream(snapshot)));
+        catchThrowable(() -> restoreTarget.table.readSnapshot(new ByteArrayInputStream(snapshot)));
     assertThat(thrown)
-        .as("%s", drawn)
+        .as("%s", generator)
         .isInstanceOf(IOException.class)
         .hasMessageContaining("byte ");
-    assertThat(held.table.digest()).isEqualTo(before);
-    assertThat(held.table.count(Kind.HTTP)).isEqualTo(2);
+    assertThat(restoreTarget.table.digest()).isEqualTo(before);
+    assertThat(restoreTarget.table.count(Kind.HTTP)).isEqualTo(2);
     return thrown;
   }
 
-  private final SessionTableFixture held = held();
+  private final SessionTableFixture restoreTarget = populatedFixture();
 
-  private SessionTableFixture held() {
-    SessionTableFixture some = SessionTableFixture.opened();
-    some.apply(new Mutation.Put(drawn.record(Scope.farm("old"))));
-    some.apply(new Mutation.Put(drawn.record(Scope.farm("old"))));
+  private SessionTableFixture populatedFixture() {
+    SessionTableFixture some = SessionTableFixture.withOpenEpoch();
+    some.apply(new Mutation.Put(generator.record(Scope.farm("old"))));
+    some.apply(new Mutation.Put(generator.record(Scope.farm("old"))));
     return some;
   }
 

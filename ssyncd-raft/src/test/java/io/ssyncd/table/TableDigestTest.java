@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 class TableDigestTest {
   private static final Bytes ADDRESS = Bytes.utf8("10.0.0.1");
 
-  private long of(SessionRecord record) {
+  private long hashOf(SessionRecord record) {
     ByteBuffer bytes = ByteBuffer.allocate(RecordCodec.size(record));
     RecordCodec.write(record, bytes);
     return TableDigest.hash(
@@ -63,16 +63,16 @@ class TableDigestTest {
     alike.add(recent("f1", 64, 1, 2, 0));
     alike.add(recent("f1", 65, 1, 2));
     alike.add(recent("f2", 64, 1, 2));
-    assertThat(alike.stream().map(this::of)).doesNotHaveDuplicates();
+    assertThat(alike.stream().map(this::hashOf)).doesNotHaveDuplicates();
   }
 
   @Test
   void swappingBackendsOrFarmsChangesTheDigest() {
-    long as = of(http("f1", 0, 0, "a", 1, 5)) + of(http("f1", 0, 0, "b", 2, 5));
-    long swapped = of(http("f1", 0, 0, "a", 2, 5)) + of(http("f1", 0, 0, "b", 1, 5));
+    long as = hashOf(http("f1", 0, 0, "a", 1, 5)) + hashOf(http("f1", 0, 0, "b", 2, 5));
+    long swapped = hashOf(http("f1", 0, 0, "a", 2, 5)) + hashOf(http("f1", 0, 0, "b", 1, 5));
     assertThat(as).isNotEqualTo(swapped);
-    long farms = of(http("f1", 0, 0, "a", 1, 5)) + of(http("f2", 0, 0, "b", 1, 5));
-    long exchanged = of(http("f2", 0, 0, "a", 1, 5)) + of(http("f1", 0, 0, "b", 1, 5));
+    long farms = hashOf(http("f1", 0, 0, "a", 1, 5)) + hashOf(http("f2", 0, 0, "b", 1, 5));
+    long exchanged = hashOf(http("f2", 0, 0, "a", 1, 5)) + hashOf(http("f1", 0, 0, "b", 1, 5));
     assertThat(farms).isNotEqualTo(exchanged);
   }
 
@@ -87,11 +87,11 @@ class TableDigestTest {
 
   @Test
   void aBitOfTheInputFlipsHalfOfTheHash() {
-    RandomRecords drawn = RandomRecords.spread();
+    RandomRecords generator = RandomRecords.withDistinctKeys();
     int[] flips = new int[64];
     int trials = 0;
     for (int round = 0; round < 200; round++) {
-      byte[] bytes = drawn.bytes(1 + drawn.below(70)).toArray();
+      byte[] bytes = generator.bytes(1 + generator.nextInt(70)).toArray();
       long hash = TableDigest.hash(7, bytes, bytes.length);
       for (int bit = 0; bit < bytes.length * 8; bit++) {
         bytes[bit / 8] ^= (byte) (1 << bit % 8);
@@ -105,7 +105,7 @@ class TableDigestTest {
     }
     for (int out = 0; out < 64; out++) {
       assertThat((double) flips[out] / trials)
-          .as("bit %s, %s", out, drawn)
+          .as("bit %s, %s", out, generator)
           .isCloseTo(0.5, Offset.offset(0.02));
     }
   }
@@ -117,7 +117,7 @@ class TableDigestTest {
     int[] high = new int[256];
     Set<Long> hashes = new HashSet<>();
     for (int i = 0; i < records; i++) {
-      long hash = of(http("f1", 0, 0, "session" + i, 1, 1000));
+      long hash = hashOf(http("f1", 0, 0, "session" + i, 1, 1000));
       hashes.add(hash);
       low[(int) hash & 0xFF]++;
       high[(int) (hash >>> 56)]++;
@@ -132,55 +132,55 @@ class TableDigestTest {
 
   @Test
   void digestIsIndependentOfInsertionOrder() {
-    RandomRecords drawn = RandomRecords.spread();
+    RandomRecords generator = RandomRecords.withDistinctKeys();
     List<Mutation> puts = new ArrayList<>();
     for (int i = 0; i < 500; i++) {
-      puts.add(new Mutation.Put(drawn.record(drawn.scope())));
+      puts.add(new Mutation.Put(generator.record(generator.scope())));
     }
-    SessionTableFixture one = SessionTableFixture.opened();
+    SessionTableFixture one = SessionTableFixture.withOpenEpoch();
     puts.forEach(put -> one.apply(put));
-    Collections.shuffle(puts, new Random(drawn.any()));
-    SessionTableFixture other = SessionTableFixture.opened();
+    Collections.shuffle(puts, new Random(generator.nextLong()));
+    SessionTableFixture other = SessionTableFixture.withOpenEpoch();
     puts.forEach(put -> other.apply(put));
-    assertThat(other.table.digest()).as("%s", drawn).isEqualTo(one.table.digest());
+    assertThat(other.table.digest()).as("%s", generator).isEqualTo(one.table.digest());
   }
 
   @Test
   void deletingARecordRestoresThePreviousDigest() {
-    SessionTableFixture rig = SessionTableFixture.opened();
+    SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
     Scope farm = Scope.farm("f1");
-    rig.apply(new Mutation.Put(http("f1", 0, 0, "a", 1, 5)));
-    String before = rig.table.digest(farm);
-    rig.apply(new Mutation.Put(http("f1", 0, 0, "b", 1, 5)));
-    assertThat(rig.table.digest(farm)).isNotEqualTo(before);
-    rig.apply(new Mutation.Put(http("f1", 0, 0, "b", 2, 6)));
-    rig.apply(new Mutation.Delete(http("f1", 0, 0, "b", 0, 0).key()));
-    assertThat(rig.table.digest(farm)).isEqualTo(before);
-    rig.apply(new Mutation.Delete(http("f1", 0, 0, "b", 0, 0).key()));
-    assertThat(rig.table.digest(farm)).isEqualTo(before);
+    fixture.apply(new Mutation.Put(http("f1", 0, 0, "a", 1, 5)));
+    String before = fixture.table.digest(farm);
+    fixture.apply(new Mutation.Put(http("f1", 0, 0, "b", 1, 5)));
+    assertThat(fixture.table.digest(farm)).isNotEqualTo(before);
+    fixture.apply(new Mutation.Put(http("f1", 0, 0, "b", 2, 6)));
+    fixture.apply(new Mutation.Delete(http("f1", 0, 0, "b", 0, 0).key()));
+    assertThat(fixture.table.digest(farm)).isEqualTo(before);
+    fixture.apply(new Mutation.Delete(http("f1", 0, 0, "b", 0, 0).key()));
+    assertThat(fixture.table.digest(farm)).isEqualTo(before);
   }
 
   @Test
   void totalDigestCoversAllReplicatedState() {
     Set<String> digests = new HashSet<>();
-    SessionTableFixture rig = new SessionTableFixture();
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Open("lb1", new UUID(0, 1)));
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Open("lb2", new UUID(0, 2)));
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Batch("lb2", 2, 1, List.of()));
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Command(new UUID(0, 3), new Entry.Operation.StartFeed(Feed.RECENT)));
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Command(new UUID(0, 4), new Entry.Operation.StopFeed(Feed.RECENT)));
-    digests.add(rig.table.digest());
-    rig.apply(new Entry.Command(new UUID(0, 5), new Entry.Operation.StopFeed(Feed.RECENT)));
-    digests.add(rig.table.digest());
+    SessionTableFixture fixture = new SessionTableFixture();
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Open("lb1", new UUID(0, 1)));
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Open("lb2", new UUID(0, 2)));
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Batch("lb2", 2, 1, List.of()));
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Command(new UUID(0, 3), new Entry.Operation.StartFeed(Feed.RECENT)));
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Command(new UUID(0, 4), new Entry.Operation.StopFeed(Feed.RECENT)));
+    digests.add(fixture.table.digest());
+    fixture.apply(new Entry.Command(new UUID(0, 5), new Entry.Operation.StopFeed(Feed.RECENT)));
+    digests.add(fixture.table.digest());
     assertThat(digests).hasSize(7);
-    String before = rig.table.digest();
-    rig.apply(new Entry.Mark(new UUID(0, 6)));
-    assertThat(rig.table.digest()).isEqualTo(before);
+    String before = fixture.table.digest();
+    fixture.apply(new Entry.Mark(new UUID(0, 6)));
+    assertThat(fixture.table.digest()).isEqualTo(before);
   }
 
   /**
@@ -189,11 +189,11 @@ class TableDigestTest {
    */
   @Test
   void digestMatchesTheReleasedValues() {
-    SessionTableFixture rig = SessionTableFixture.opened();
-    rig.apply(new Mutation.Put(http("f1", 1, 300, "abc", 2, 1_795_230_816_000L)));
-    rig.apply(new Mutation.Put(recent("T1", 64, 1_795_230_816_000L)));
-    assertThat(rig.table.digest(Scope.farm("f1"))).isEqualTo("31bfcb063a389029");
-    assertThat(rig.table.digest(Scope.table("T1"))).isEqualTo("966aa06d5fb7179c");
-    assertThat(rig.table.digest()).isEqualTo("e4f011d48cb0fb6d");
+    SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
+    fixture.apply(new Mutation.Put(http("f1", 1, 300, "abc", 2, 1_795_230_816_000L)));
+    fixture.apply(new Mutation.Put(recent("T1", 64, 1_795_230_816_000L)));
+    assertThat(fixture.table.digest(Scope.farm("f1"))).isEqualTo("31bfcb063a389029");
+    assertThat(fixture.table.digest(Scope.table("T1"))).isEqualTo("966aa06d5fb7179c");
+    assertThat(fixture.table.digest()).isEqualTo("e4f011d48cb0fb6d");
   }
 }

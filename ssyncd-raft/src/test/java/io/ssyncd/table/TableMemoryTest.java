@@ -29,7 +29,7 @@ class TableMemoryTest {
    * The heap limit per record. The daemon's budget is 400 bytes per session: 40 MB of its 400 MB
    * for 100,000 sessions.
    */
-  private static final int MOST_BYTES = 250;
+  private static final int MAX_BYTES_PER_RECORD = 250;
 
   @ParameterizedTest
   @ValueSource(ints = {100_000, 1_000_000})
@@ -60,34 +60,34 @@ class TableMemoryTest {
 
   private static void measure(String what, int records, IntFunction<Mutation> put)
       throws IOException {
-    long before = used();
-    SessionTableFixture rig = SessionTableFixture.opened();
-    fill(rig, records, put);
-    fill(rig, records, put);
-    double filled = (double) (used() - before) / records;
-    byte[] snapshot = rig.snapshot();
-    rig.table = new SessionTable();
-    long beforeRestore = used();
-    rig.table = SessionTableFixture.restored(snapshot);
-    double restored = (double) (used() - beforeRestore) / records;
+    long before = usedHeapBytes();
+    SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
+    fill(fixture, records, put);
+    fill(fixture, records, put);
+    double filled = (double) (usedHeapBytes() - before) / records;
+    byte[] snapshot = fixture.snapshot();
+    fixture.table = new SessionTable();
+    long beforeRestore = usedHeapBytes();
+    fixture.table = SessionTableFixture.fromSnapshot(snapshot);
+    double restored = (double) (usedHeapBytes() - beforeRestore) / records;
     log.info("{} {}: {} bytes each, {} restored", records, what, filled, restored);
-    assertThat(filled).isLessThan(MOST_BYTES);
-    assertThat(restored).isLessThan(MOST_BYTES);
-    assertThat(rig.table.counts().values()).containsExactly(records);
+    assertThat(filled).isLessThan(MAX_BYTES_PER_RECORD);
+    assertThat(restored).isLessThan(MAX_BYTES_PER_RECORD);
+    assertThat(fixture.table.counts().values()).containsExactly(records);
     assertThat(snapshot).isNotEmpty();
   }
 
-  private static void fill(SessionTableFixture rig, int records, IntFunction<Mutation> put) {
+  private static void fill(SessionTableFixture fixture, int records, IntFunction<Mutation> put) {
     for (int from = 0; from < records; from += BATCH) {
       List<Mutation> batch = new ArrayList<>();
       for (int i = from; i < from + BATCH; i++) {
         batch.add(put.apply(i));
       }
-      rig.apply(batch);
+      fixture.apply(batch);
     }
   }
 
-  private static long used() {
+  private static long usedHeapBytes() {
     for (int i = 0; i < 3; i++) {
       System.gc();
     }

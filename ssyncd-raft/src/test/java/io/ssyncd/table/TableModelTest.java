@@ -23,33 +23,34 @@ import org.junit.jupiter.api.Test;
 
 class TableModelTest {
   /** The number of mutations that always fit into one log entry, even at their maximum size. */
-  private static final int ALWAYS_FIT = 3;
+  private static final int MUTATIONS_PER_BATCH = 3;
 
-  private final RandomRecords drawn = RandomRecords.dense(60);
+  private final RandomRecords generator = RandomRecords.withRepeatingKeys(60);
   private final Map<SessionKey, SessionRecord> model = new HashMap<>();
-  private final SessionTableFixture rig = SessionTableFixture.opened();
+  private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 
   @Test
   void tableBehavesLikeAHashMap() throws Exception {
     for (int step = 0; step < 2_000; step++) {
       List<Mutation> mutations = new ArrayList<>();
-      for (int i = drawn.below(20); i > 0; i--) {
-        Mutation mutation = drawn.mutation();
+      for (int i = generator.nextInt(20); i > 0; i--) {
+        Mutation mutation = generator.mutation();
         mutations.add(mutation);
         applyToModel(mutation);
       }
-      for (int at = 0; at < mutations.size(); at += ALWAYS_FIT) {
-        List<Mutation> batch = mutations.subList(at, Math.min(mutations.size(), at + ALWAYS_FIT));
-        assertThat(rig.apply(batch)).isEqualTo(Outcome.APPLIED);
+      for (int at = 0; at < mutations.size(); at += MUTATIONS_PER_BATCH) {
+        List<Mutation> batch =
+            mutations.subList(at, Math.min(mutations.size(), at + MUTATIONS_PER_BATCH));
+        assertThat(fixture.apply(batch)).isEqualTo(Outcome.APPLIED);
       }
       if (step % 100 == 0) {
-        compare();
+        assertMatchesModel();
       }
-      if (drawn.below(200) == 0) {
-        throughASnapshot();
+      if (generator.nextInt(200) == 0) {
+        roundTripThroughSnapshot();
       }
     }
-    compare();
+    assertMatchesModel();
   }
 
   private void applyToModel(Mutation mutation) {
@@ -62,40 +63,40 @@ class TableModelTest {
     }
   }
 
-  private void compare() {
+  private void assertMatchesModel() {
     SortedMap<Scope, Integer> counts = new TreeMap<>();
     model.keySet().forEach(key -> counts.merge(key.scope(), 1, Integer::sum));
-    assertThat(rig.table.counts()).as("%s", drawn).isEqualTo(counts);
+    assertThat(fixture.table.counts()).as("%s", generator).isEqualTo(counts);
     for (Kind kind : Kind.values()) {
       int count = (int) model.keySet().stream().filter(k -> k.scope().kind() == kind).count();
-      assertThat(rig.table.count(kind)).as("%s", drawn).isEqualTo(count);
+      assertThat(fixture.table.count(kind)).as("%s", generator).isEqualTo(count);
     }
-    for (Scope scope : drawn.scopes()) {
+    for (Scope scope : generator.scopes()) {
       List<SessionRecord> records = new ArrayList<>(model.values());
       records.removeIf(record -> !record.key().scope().equals(scope));
-      assertThat(rig.table.records(scope))
-          .as("%s", drawn)
+      assertThat(fixture.table.records(scope))
+          .as("%s", generator)
           .containsExactlyInAnyOrderElementsOf(records);
-      assertThat(rig.table.digest(scope)).as("%s", drawn).isEqualTo(digest(scope, records));
+      assertThat(fixture.table.digest(scope)).as("%s", generator).isEqualTo(digest(scope, records));
     }
-    model.forEach((key, record) -> assertThat(rig.table.get(key)).isEqualTo(record));
+    model.forEach((key, record) -> assertThat(fixture.table.get(key)).isEqualTo(record));
     for (int i = 0; i < 50; i++) {
-      SessionKey key = drawn.key(drawn.scope());
-      assertThat(rig.table.get(key)).as("%s", drawn).isEqualTo(model.get(key));
+      SessionKey key = generator.key(generator.scope());
+      assertThat(fixture.table.get(key)).as("%s", generator).isEqualTo(model.get(key));
     }
   }
 
   private String digest(Scope scope, List<SessionRecord> records) {
-    Collections.shuffle(records, new Random(drawn.any()));
+    Collections.shuffle(records, new Random(generator.nextLong()));
     ScopeRecordStore fresh =
         new ScopeRecordStore(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     records.forEach(fresh::put);
     return TableDigest.toHex(fresh.hashSum());
   }
 
-  private void throughASnapshot() throws Exception {
-    String digest = rig.table.digest();
-    rig.table = SessionTableFixture.restored(rig.snapshot());
-    assertThat(rig.table.digest()).as("%s", drawn).isEqualTo(digest);
+  private void roundTripThroughSnapshot() throws Exception {
+    String digest = fixture.table.digest();
+    fixture.table = SessionTableFixture.fromSnapshot(fixture.snapshot());
+    assertThat(fixture.table.digest()).as("%s", generator).isEqualTo(digest);
   }
 }

@@ -78,8 +78,11 @@ public final class MergingCluster implements AutoCloseable {
     };
   }
 
-  public static void until(String what, Callable<Boolean> condition) {
-    await(what).atMost(TestCluster.PATIENCE).pollInterval(Duration.ofMillis(5)).until(condition);
+  public static void until(String description, Callable<Boolean> condition) {
+    await(description)
+        .atMost(TestCluster.AWAIT_TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(condition);
   }
 
   /**
@@ -124,7 +127,7 @@ public final class MergingCluster implements AutoCloseable {
     return (long)
         nodes.node(member).status().feeds().stream()
             .flatMap(status -> status.figures().stream())
-            .filter(figure -> figure.name().equals("sessions_forwarded"))
+            .filter(metric -> metric.name().equals("sessions_forwarded"))
             .mapToDouble(Figure::value)
             .sum();
   }

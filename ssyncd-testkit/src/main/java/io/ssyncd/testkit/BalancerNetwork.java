@@ -135,12 +135,12 @@ public final class BalancerNetwork implements AutoCloseable {
   /**
    * Takes the member's link down and up repeatedly, and returns with the link up.
    *
-   * @param each the duration of each down phase and each up phase
+   * @param phaseDuration the duration of each down phase and each up phase
    */
-  public void flapLink(DaemonMember member, int times, Duration each)
+  public void flapLink(DaemonMember member, int times, Duration phaseDuration)
       throws IOException, InterruptedException {
     String port = "port" + (namespaces.indexOf(of(member)) + 1);
-    String seconds = "%d.%03d".formatted(each.toSeconds(), each.toMillisPart());
+    String seconds = "%d.%03d".formatted(phaseDuration.toSeconds(), phaseDuration.toMillisPart());
     bridge.run(
         "bash",
         "-c",

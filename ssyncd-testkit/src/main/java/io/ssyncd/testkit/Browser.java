@@ -85,11 +85,11 @@ public final class Browser implements AutoCloseable {
 
   /** Returns whether Chromium is installed, and logs a warning if it is not. */
   public static boolean isInstalled() {
-    boolean there = findExecutable().isPresent();
-    if (!there) {
+    boolean installed = findExecutable().isPresent();
+    if (!installed) {
       log.warn("NOT RUN: there is no chromium here (scripts/install-packages long-tests)");
     }
-    return there;
+    return installed;
   }
 
   private static Optional<Path> findExecutable() {
@@ -171,14 +171,15 @@ public final class Browser implements AutoCloseable {
 
   /** Saves a PNG screenshot of the top of the page, down to the given height in pixels. */
   public void saveScreenshot(Path to, int height) {
-    ObjectNode how = jsonObject("format", "png").put("captureBeyondViewport", true);
-    how.putObject("clip")
+    ObjectNode parameters = jsonObject("format", "png").put("captureBeyondViewport", true);
+    parameters
+        .putObject("clip")
         .put("x", 0)
         .put("y", 0)
         .put("width", evaluate("innerWidth").asInt())
         .put("height", height)
         .put("scale", 1);
-    String picture = call("Page.captureScreenshot", how).path("data").asText();
+    String picture = call("Page.captureScreenshot", parameters).path("data").asText();
     try {
       Files.write(to, Base64.getDecoder().decode(picture));
     } catch (IOException e) {
@@ -201,15 +202,15 @@ public final class Browser implements AutoCloseable {
       process.getOutputStream().write(JSON.writeValueAsBytes(call));
       process.getOutputStream().write(0);
       process.getOutputStream().flush();
-      JsonNode answer = readMessage();
-      while (answer.path("id").asInt() != calls) {
-        recordPageError(answer);
-        answer = readMessage();
+      JsonNode response = readMessage();
+      while (response.path("id").asInt() != calls) {
+        recordPageError(response);
+        response = readMessage();
       }
-      if (answer.has("error")) {
-        throw new IllegalStateException(method + ": " + answer.path("error"));
+      if (response.has("error")) {
+        throw new IllegalStateException(method + ": " + response.path("error"));
       }
-      return answer.path("result");
+      return response.path("result");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -231,14 +232,14 @@ public final class Browser implements AutoCloseable {
    * unreachable daemon is not a fault of the page.
    */
   private void recordPageError(JsonNode event) {
-    boolean wrong =
+    boolean isPageError =
         switch (event.path("method").asText()) {
           case "Runtime.exceptionThrown" -> true;
           case "Log.entryAdded" ->
               !event.path("params").path("entry").path("source").asText().equals("network");
           default -> false;
         };
-    if (wrong) {
+    if (isPageError) {
       pageErrors.add(event.path("params").toString());
     }
   }

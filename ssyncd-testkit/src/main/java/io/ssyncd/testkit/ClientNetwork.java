@@ -48,20 +48,20 @@ public final class ClientNetwork implements AutoCloseable {
         "eth0",
         "netns",
         clients.name());
-    List<String> ofClients = new ArrayList<>(List.of("link set eth0 up"));
-    List<String> ofBalancer = new ArrayList<>(List.of("link set eth0 up"));
+    List<String> clientCommands = new ArrayList<>(List.of("link set eth0 up"));
+    List<String> balancerCommands = new ArrayList<>(List.of("link set eth0 up"));
     for (int i = 1; i <= count; i++) {
-      ofClients.add("addr add " + CLIENTS + i + "/32 dev eth0");
-      ofBalancer.add("addr add " + SERVICES + i + "/32 dev eth0");
+      clientCommands.add("addr add " + CLIENTS + i + "/32 dev eth0");
+      balancerCommands.add("addr add " + SERVICES + i + "/32 dev eth0");
     }
-    ofBalancer.add("route add " + CLIENTS + "0/24 dev eth0");
+    balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= count; i++) {
       // Each destination has a route with a different source address, so the destination selects
       // the sending client.
-      ofClients.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
+      clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
-    runIpBatch(balancer, ofBalancer);
-    runIpBatch(clients, ofClients);
+    runIpBatch(balancer, balancerCommands);
+    runIpBatch(clients, clientCommands);
     balancer.run("iptables-legacy", "-w", "-A", "INPUT", "-m", "conntrack", "--ctstate", "NEW");
     Process sender =
         new ProcessBuilder(

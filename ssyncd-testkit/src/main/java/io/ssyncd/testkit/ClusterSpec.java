@@ -27,7 +27,7 @@ public final class ClusterSpec {
   final Map<String, List<String>> linesOf = new HashMap<>();
   final Map<String, String> environment = new HashMap<>();
   final Map<String, Map<String, String>> environmentOf = new HashMap<>();
-  final Map<String, List<String>> known = new HashMap<>();
+  final Map<String, List<String>> configuredMembers = new HashMap<>();
   final Set<String> witnesses = new HashSet<>();
   boolean tls;
   boolean movableClocks;
@@ -63,15 +63,15 @@ public final class ClusterSpec {
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
   public ClusterSpec configuredMembersOf(String member, String... members) {
-    known.put(member, List.of(members));
+    configuredMembers.put(member, List.of(members));
     return this;
   }
 
   /**
    * Sets the members' hosts, in the order of the member names. The default is loopback addresses.
    */
-  public ClusterSpec onHosts(List<Host> places) {
-    hosts = List.copyOf(places);
+  public ClusterSpec onHosts(List<Host> memberHosts) {
+    hosts = List.copyOf(memberHosts);
     return this;
   }
 

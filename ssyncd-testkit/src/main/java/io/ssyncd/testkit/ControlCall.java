@@ -44,8 +44,8 @@ public final class ControlCall {
   public record Reply(int exit, List<JsonNode> items, JsonNode result, @Nullable String error) {}
 
   /** Returns a request that contains only the command name. The caller adds the arguments. */
-  public static ObjectNode request(String verb) {
-    return JsonNodeFactory.instance.objectNode().put("verb", verb);
+  public static ObjectNode request(String commandName) {
+    return JsonNodeFactory.instance.objectNode().put("verb", commandName);
   }
 
   /**
@@ -80,7 +80,7 @@ public final class ControlCall {
       channel.configureBlocking(false);
       ByteBuffer out = ByteBuffer.wrap(request);
       ByteBuffer in = ByteBuffer.allocate(CHUNK_BYTES);
-      ByteArrayOutputStream answer = new ByteArrayOutputStream();
+      ByteArrayOutputStream response = new ByteArrayOutputStream();
       SelectionKey key = channel.register(selector, 0);
       while (true) {
         key.interestOps(
@@ -93,11 +93,11 @@ public final class ControlCall {
         }
         selector.select(left);
         selector.selectedKeys().clear();
-        int read = exchange(channel, out, in, answer.size() > 0);
+        int read = exchange(channel, out, in, response.size() > 0);
         if (read < 0) {
-          return answer.toByteArray();
+          return response.toByteArray();
         }
-        answer.write(in.array(), 0, in.position());
+        response.write(in.array(), 0, in.position());
         in.clear();
       }
     }
@@ -125,9 +125,9 @@ public final class ControlCall {
     }
   }
 
-  private static Reply parse(byte[] answer) throws IOException {
+  private static Reply parse(byte[] response) throws IOException {
     List<JsonNode> items = new ArrayList<>();
-    for (String line : new String(answer, StandardCharsets.UTF_8).lines().toList()) {
+    for (String line : new String(response, StandardCharsets.UTF_8).lines().toList()) {
       JsonNode node = JSON.readTree(line);
       if (node.has("item")) {
         items.add(node.get("item"));

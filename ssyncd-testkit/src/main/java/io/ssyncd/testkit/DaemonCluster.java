@@ -69,7 +69,7 @@ public final class DaemonCluster implements AutoCloseable {
           Optional.of(files.clockOffsetFile())
               .filter(any -> spec.movableClocks)
               .map(MovableClock::create);
-      Map<String, String> ofHost = clock.map(MovableClock::environment).orElse(Map.of());
+      Map<String, String> clockEnvironment = clock.map(MovableClock::environment).orElse(Map.of());
       Map<String, MemberPound> pounds = new TreeMap<>();
       spec.farms.forEach(
           (farm, what) ->
@@ -78,12 +78,12 @@ public final class DaemonCluster implements AutoCloseable {
                   new MemberPound(
                       files.poundDirectory(),
                       what,
-                      ofHost,
+                      clockEnvironment,
                       "--moves-buffer",
                       Boolean.toString(spec.slowPounds))));
       Map<String, String> environment = new HashMap<>(spec.environment);
       environment.putAll(spec.environmentOf.getOrDefault(name, Map.of()));
-      environment.putAll(ofHost);
+      environment.putAll(clockEnvironment);
       members.add(new DaemonMember(name, hosts.get(i), files, pounds, environment, clock));
     }
     return new DaemonCluster(members);

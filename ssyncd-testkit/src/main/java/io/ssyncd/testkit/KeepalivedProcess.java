@@ -42,11 +42,11 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Returns whether keepalived is installed, and logs a warning if it is not. */
   public static boolean isInstalled() {
-    boolean there = findExecutable().isPresent();
-    if (!there) {
+    boolean installed = findExecutable().isPresent();
+    if (!installed) {
       log.warn("NOT RUN: there is no keepalived here (scripts/install-packages tests)");
     }
-    return there;
+    return installed;
   }
 
   /**

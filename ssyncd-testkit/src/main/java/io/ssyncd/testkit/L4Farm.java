@@ -161,11 +161,11 @@ public final class L4Farm implements AutoCloseable {
     for (String client : clientAddresses) {
       requests.write(client + " " + (client.contains(":") ? VIP6 : VIP4) + "\n");
       requests.flush();
-      String answer = responses.readLine();
-      if (answer == null || !answer.matches("1[12]")) {
-        throw new IOException("client " + client + " was not served: " + answer);
+      String response = responses.readLine();
+      if (response == null || !response.matches("1[12]")) {
+        throw new IOException("client " + client + " was not served: " + response);
       }
-      backends.put(client, answer);
+      backends.put(client, response);
     }
     return backends;
   }

@@ -124,7 +124,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    * connects or disconnects.
    */
   public synchronized LegacyMasterSimulator clear(String farm) {
-    sessions.keySet().removeIf(place -> place.startsWith(farm + "\0"));
+    sessions.keySet().removeIf(mapKey -> mapKey.startsWith(farm + "\0"));
     broadcast(clearFrame(farm));
     return this;
   }

@@ -72,7 +72,7 @@ record MemberFiles(Path directory) {
       farms.append("      \"%s\" { config = \"%s\" }\n".formatted(farm.name(), config));
     }
     StringBuilder members = new StringBuilder();
-    List<String> known = spec.known.getOrDefault(name, spec.names);
+    List<String> known = spec.configuredMembers.getOrDefault(name, spec.names);
     for (int i = 0; i < hosts.size(); i++) {
       String member = spec.names.get(i);
       if (known.contains(member)) {

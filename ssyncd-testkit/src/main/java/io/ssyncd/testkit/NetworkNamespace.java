@@ -40,10 +40,10 @@ public final class NetworkNamespace implements AutoCloseable {
     try {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
-      NetworkNamespace made = new NetworkNamespace(name, holder);
-      made.awaitHolder();
-      made.run("ip", "link", "set", "lo", "up");
-      return made;
+      NetworkNamespace created = new NetworkNamespace(name, holder);
+      created.awaitHolder();
+      created.run("ip", "link", "set", "lo", "up");
+      return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
       execute(List.of("ip", "netns", "del", name));
       throw e;

@@ -46,8 +46,8 @@ public final class PoundTraffic {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
     Farm.Service to = (listener < 0 ? farm.globals() : at.services()).get(service);
     String path = listener < 0 ? to.globalPathAt(service) : to.pathAt(service);
-    String answer = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
-    return answer.lines().findFirst().orElse("");
+    String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
+    return response.lines().findFirst().orElse("");
   }
 
   /**

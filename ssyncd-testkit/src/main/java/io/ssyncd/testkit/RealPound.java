@@ -48,7 +48,7 @@ public final class RealPound implements PoundProcess {
 
   private RealPound(Path directory, Farm wanted) throws IOException {
     this.directory = Files.createDirectories(directory).toRealPath();
-    this.farm = withPorts(wanted);
+    this.farm = assignFreePorts(wanted);
     this.config = this.directory.resolve(farm.name() + ".cfg");
     this.log = this.directory.resolve("pound.log");
     configure(farm);
@@ -119,14 +119,14 @@ public final class RealPound implements PoundProcess {
    * Replaces each port 0 with a free port, and starts an HTTP server for each backend that gets
    * one.
    */
-  private Farm withPorts(Farm farm) throws IOException {
+  private Farm assignFreePorts(Farm farm) throws IOException {
     List<Farm.Listener> listeners = new ArrayList<>();
     for (Farm.Listener l : farm.listeners()) {
       List<Farm.Service> services = new ArrayList<>();
       for (Farm.Service s : l.services()) {
         List<Farm.Backend> backends = new ArrayList<>();
         for (Farm.Backend backend : s.backends()) {
-          backends.add(withPort(backend));
+          backends.add(assignFreePort(backend));
         }
         Farm.Backend emergency = s.emergency();
         services.add(
@@ -136,7 +136,7 @@ public final class RealPound implements PoundProcess {
                 s.id(),
                 s.ttlSeconds(),
                 backends,
-                emergency == null ? null : withPort(emergency),
+                emergency == null ? null : assignFreePort(emergency),
                 s.path()));
       }
       listeners.add(
@@ -147,7 +147,7 @@ public final class RealPound implements PoundProcess {
     return new Farm(farm.name(), listeners, farm.globals());
   }
 
-  private Farm.Backend withPort(Farm.Backend b) throws IOException {
+  private Farm.Backend assignFreePort(Farm.Backend b) throws IOException {
     if (b.isRedirect() || b.port() != 0) {
       return b;
     }
@@ -189,7 +189,7 @@ public final class RealPound implements PoundProcess {
     return Awaitility.await("a worker of Pound listens")
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> listeningWorker(previousPid), Optional::isPresent)
+        .until(() -> findListeningWorker(previousPid), Optional::isPresent)
         .orElseThrow();
   }
 
@@ -197,12 +197,12 @@ public final class RealPound implements PoundProcess {
    * Returns Pound's new worker process once the session and control sockets exist, or empty until
    * then.
    */
-  private Optional<ProcessHandle> listeningWorker(long previousPid) throws IOException {
+  private Optional<ProcessHandle> findListeningWorker(long previousPid) throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + log());
     }
-    boolean there = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
-    return there
+    boolean socketsExist = Files.exists(socket()) && Files.exists(directory.resolve("pound.ctl"));
+    return socketsExist
         ? process.children().filter(child -> child.pid() != previousPid).findFirst()
         : Optional.empty();
   }

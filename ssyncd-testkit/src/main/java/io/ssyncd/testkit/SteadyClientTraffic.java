@@ -64,7 +64,8 @@ public final class SteadyClientTraffic {
     }
   }
 
-  private void sendRateCommand(DaemonMember member, int each, int seconds, String prefix) {
-    member.pound(farm).command("rate " + each + " " + seconds + " " + prefix);
+  private void sendRateCommand(
+      DaemonMember member, int requestsPerSecond, int seconds, String prefix) {
+    member.pound(farm).command("rate " + requestsPerSecond + " " + seconds + " " + prefix);
   }
 }

@@ -55,7 +55,7 @@ public final class TableIntake implements Intake {
    * Records that all records of the farm, table or map were deleted at the given time, but does not
    * delete any record. This simulates a member that learned of the deletion from a Raft snapshot.
    */
-  public synchronized void addDropWatermark(Scope scope, long atMs) {
+  public synchronized void recordBulkDeletionTime(Scope scope, long atMs) {
     UUID request =
         new DropWatermark(DropWatermark.Target.of(scope.kind(), scope), atMs).newRequestId();
     table.apply(

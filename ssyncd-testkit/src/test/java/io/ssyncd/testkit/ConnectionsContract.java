@@ -24,9 +24,9 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void eventsContinueAfterAWrite() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     client.send(write(0, 3, 1, "written").encode());
-    Awaitility.await().atMost(SOON).until(() -> pound.sessions().size() == 1);
+    Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 1);
 
     pound.add(0, 3, key("after"), 1);
 
@@ -35,8 +35,8 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void newConnectionTakesOverEventStreamAndPausesItUntilSyncRequest() throws IOException {
-    SyncClient old = listen();
-    SyncClient young = accepted("young");
+    SyncClient old = subscribeToEvents();
+    SyncClient young = connectAndAwaitAccept("young");
     pound.add(0, 3, key("a"), 1);
 
     assertThat(old.readFrames(QUIET)).isEmpty();
@@ -53,23 +53,23 @@ abstract class ConnectionsContract extends PoundConformance {
    * Opens a connection and confirms that Pound has accepted it by writing a session with the given
    * key.
    */
-  private SyncClient accepted(String text) throws IOException {
+  private SyncClient connectAndAwaitAccept(String text) throws IOException {
     SyncClient client = connect();
     client.send(write(0, 3, 1, text).encode());
     Awaitility.await()
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(() -> pound.sessions().stream().anyMatch(s -> s.keyText().equals(text)));
     return client;
   }
 
   @Test
   void closingAnyConnectionStopsEventsUntilNextConnection() throws IOException {
-    SyncClient old = listen();
-    SyncClient young = accepted("young");
+    SyncClient old = subscribeToEvents();
+    SyncClient young = connectAndAwaitAccept("young");
     assertThat(dump(young, 1)).hasSize(1);
     old.close();
     Awaitility.await("silence")
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               pound.add(0, 3, key("young"), 1);
@@ -83,11 +83,11 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void halfCloseEndsTheConnection() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     client.shutdownOutput();
 
     Awaitility.await()
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               client.readFrames(Duration.ofMillis(20));
@@ -113,7 +113,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void afterFailedSendPoundStopsSendingEventsButAcceptsWrites() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     breakEventStream(client);
 
     pound.add(0, 3, key("unheard"), 1);
@@ -121,12 +121,12 @@ abstract class ConnectionsContract extends PoundConformance {
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
     next.send(write(0, 3, 1, "written").encode());
     Awaitility.await()
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(() -> pound.sessions().stream().anyMatch(s -> s.keyText().equals("written")));
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
 
     pound.restart();
-    SyncClient last = listen();
+    SyncClient last = subscribeToEvents();
     pound.add(0, 3, key("heard"), 1);
     assertThat(keys(frames(last, 1))).containsExactly("heard");
   }
@@ -144,18 +144,18 @@ abstract class ConnectionsContract extends PoundConformance {
 
   @Test
   void syncClientThatDoesNotReadBlocksHttpTraffic() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();
     assertThat(traffic.isAlive()).isTrue();
 
-    int heard = 0;
-    while (heard < 600) {
+    int received = 0;
+    while (received < 600) {
       int more = frames(client, 1).size();
-      assertThat(more).as("frames after the first " + heard).isPositive();
-      heard += more;
+      assertThat(more).as("frames after the first " + received).isPositive();
+      received += more;
     }
-    Awaitility.await().atMost(SOON).until(() -> !traffic.isAlive());
+    Awaitility.await().atMost(TIMEOUT).until(() -> !traffic.isAlive());
   }
 
   private Thread startBackgroundTraffic(int count) {

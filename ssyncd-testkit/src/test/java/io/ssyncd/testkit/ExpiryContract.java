@@ -16,12 +16,13 @@ abstract class ExpiryContract extends PoundConformance {
 
   @Test
   void expiredSessionsProduceTheCapturedDeleteEvents() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.bytes("28");
     long now = System.currentTimeMillis() / 1000;
     for (SyncFrame gone : SyncFrame.parse(captured)) {
       client.send(
-          SyncFrame.write(FARM, 1, 1, gone.backend(), gone.keyText(), now - Fixture.SHORT - 2)
+          SyncFrame.write(
+                  FARM, 1, 1, gone.backend(), gone.keyText(), now - Fixture.SHORT_TTL_SECONDS - 2)
               .encode());
     }
     client.send(SyncFrame.write(FARM, 1, 1, 0, "fresh", now + 1_000).encode());

@@ -17,10 +17,10 @@ final class Fixture {
   /**
    * A session TTL in seconds that exceeds both any test run and the age of the protocol captures.
    */
-  static final int LONG = 1_000_000_000;
+  static final int LONG_TTL_SECONDS = 1_000_000_000;
 
-  /** The session TTL in seconds of the header service in the {@link #expiring} farm. */
-  static final int SHORT = 5;
+  /** The session TTL in seconds of the header service in the {@link #farmWithShortTtl} farm. */
+  static final int SHORT_TTL_SECONDS = 5;
 
   /** The positions of the services of listener 1 that appear in no protocol capture. */
   static final int IPV6 = 2;
@@ -30,15 +30,15 @@ final class Fixture {
   private Fixture() {}
 
   static Farm farm() {
-    return farm(LONG);
+    return farm(LONG_TTL_SECONDS);
   }
 
   /**
-   * Returns the test farm in which sessions of listener 1, service 1 expire after {@link #SHORT}
-   * seconds.
+   * Returns the test farm in which sessions of listener 1, service 1 expire after {@link
+   * #SHORT_TTL_SECONDS} seconds.
    */
-  static Farm expiring() {
-    return farm(SHORT);
+  static Farm farmWithShortTtl() {
+    return farm(SHORT_TTL_SECONDS);
   }
 
   private static Farm farm(int headerTtl) {
@@ -46,24 +46,24 @@ final class Fixture {
         FARM,
         List.of(
             listener(
-                service("ip", SimulatorSessionType.IP, "", LONG, 2),
-                service("cookie", SimulatorSessionType.COOKIE, "sid", LONG, 2),
-                service("url", SimulatorSessionType.URL, "id", LONG, 2),
-                service("parm", SimulatorSessionType.PARM, "", LONG, 2)),
+                service("ip", SimulatorSessionType.IP, "", LONG_TTL_SECONDS, 2),
+                service("cookie", SimulatorSessionType.COOKIE, "sid", LONG_TTL_SECONDS, 2),
+                service("url", SimulatorSessionType.URL, "id", LONG_TTL_SECONDS, 2),
+                service("parm", SimulatorSessionType.PARM, "", LONG_TTL_SECONDS, 2)),
             listener(
-                service("basic", SimulatorSessionType.BASIC, "", LONG, 2),
+                service("basic", SimulatorSessionType.BASIC, "", LONG_TTL_SECONDS, 2),
                 service("header", SimulatorSessionType.HEADER, "X-User", headerTtl, 3),
                 new Service(
                     "v6",
                     SimulatorSessionType.HEADER,
                     "X-User",
-                    LONG,
+                    LONG_TTL_SECONDS,
                     List.of(Backend.of("::1", 0))),
                 new Service(
                     "redirect",
                     SimulatorSessionType.HEADER,
                     "X-User",
-                    LONG,
+                    LONG_TTL_SECONDS,
                     List.of(
                         new Backend(Backend.REDIRECT, 0, 1, false),
                         new Backend("127.0.0.1", 0, 9, true))))));

@@ -30,7 +30,7 @@ abstract class PoundConformance {
   /** The time without incoming data after which a stream is considered idle. */
   static final Duration QUIET = Duration.ofMillis(200);
 
-  static final Duration SOON = Duration.ofSeconds(10);
+  static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   PoundProcess pound;
   private final List<SyncClient> clients = new ArrayList<>();
@@ -44,9 +44,9 @@ abstract class PoundConformance {
 
   /** Restarts Pound's worker so that each test begins without sessions or connections. */
   @BeforeEach
-  void freshWorker() throws IOException {
-    if (pound instanceof PoundSimulatorProcess standIn && pound.isAlive()) {
-      standIn.command("restart-worker");
+  void restartWorker() throws IOException {
+    if (pound instanceof PoundSimulatorProcess simulator && pound.isAlive()) {
+      simulator.command("restart-worker");
     } else {
       pound.restart();
     }
@@ -69,7 +69,7 @@ abstract class PoundConformance {
   SyncClient connect() {
     SyncClient client =
         Awaitility.await()
-            .atMost(SOON)
+            .atMost(TIMEOUT)
             .ignoreExceptionsMatching(e -> e instanceof SocketException)
             .until(() -> SyncClient.connect(pound.socket()), c -> true);
     clients.add(client);
@@ -80,11 +80,11 @@ abstract class PoundConformance {
    * Connects to a Pound without sessions, sends a sync request, and waits until the client receives
    * session events.
    */
-  SyncClient listen() throws IOException {
+  SyncClient subscribeToEvents() throws IOException {
     SyncClient client = connect();
     client.send(SyncFrame.syncRequest(FARM));
     Awaitility.await("the client hears")
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(
             () -> {
               pound.add(0, 3, PoundProcess.key("marker"), 0);
@@ -92,10 +92,10 @@ abstract class PoundConformance {
             });
     pound.delete(0, 3, PoundProcess.key("marker"));
     Awaitility.await("the marker is gone")
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(
             () ->
-                client.readFrames(1, SOON, QUIET).stream()
+                client.readFrames(1, TIMEOUT, QUIET).stream()
                     .anyMatch(f -> f.action() == SyncFrame.DELETE));
     return client;
   }
@@ -105,7 +105,7 @@ abstract class PoundConformance {
    * idle.
    */
   static List<SyncFrame> frames(SyncClient client, int expected) throws IOException {
-    return client.readFrames(expected, SOON, QUIET);
+    return client.readFrames(expected, TIMEOUT, QUIET);
   }
 
   /**
@@ -113,12 +113,12 @@ abstract class PoundConformance {
    * the stream goes idle.
    */
   static List<SyncFrame> dump(SyncClient client, int expected) throws IOException {
-    return client.requestDump(FARM, expected, SOON, QUIET);
+    return client.requestDump(FARM, expected, TIMEOUT, QUIET);
   }
 
   /** Asserts that the client receives the expected bytes and nothing more. */
   static void assertReceivesExactly(SyncClient client, byte[] expected) throws IOException {
-    assertThat(client.read(expected.length, SOON)).isEqualTo(expected);
+    assertThat(client.read(expected.length, TIMEOUT)).isEqualTo(expected);
     assertThat(client.readFrames(QUIET)).isEmpty();
   }
 
@@ -148,7 +148,7 @@ abstract class PoundConformance {
         break;
       }
     }
-    Awaitility.await("death").atMost(SOON).until(() -> !pound.isAlive());
+    Awaitility.await("death").atMost(TIMEOUT).until(() -> !pound.isAlive());
   }
 
   static SyncFrame write(int listener, int service, int backend, String key) {
@@ -165,7 +165,7 @@ abstract class PoundConformance {
    * Returns a captured frame with its backend and last access time replaced by those of {@code
    * from}. These fields may differ between two Pounds that handled the same request.
    */
-  static byte[] withVariables(byte[] capture, SyncFrame from) {
+  static byte[] withBackendAndLastAccess(byte[] capture, SyncFrame from) {
     int backendAt = 5 + 1 + 1 + FARM.length() + 8;
     ByteBuffer b = ByteBuffer.wrap(capture.clone()).order(ByteOrder.LITTLE_ENDIAN);
     b.putInt(backendAt, from.backend());

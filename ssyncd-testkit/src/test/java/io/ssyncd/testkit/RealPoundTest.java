@@ -51,7 +51,7 @@ class RealPoundTest {
   class Expiry extends ExpiryContract {
     @Override
     PoundProcess start(Path directory) throws IOException {
-      return PoundProcess.startReal(directory, Fixture.expiring());
+      return PoundProcess.startReal(directory, Fixture.farmWithShortTtl());
     }
 
     @Override

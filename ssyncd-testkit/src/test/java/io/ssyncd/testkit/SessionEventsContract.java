@@ -44,14 +44,14 @@ abstract class SessionEventsContract extends PoundConformance {
   @MethodSource("requestsAndCaptures")
   void newSessionEventMatchesCapturedBytes(String capture, int listener, int service, String text)
       throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.bytes(capture);
 
     pound.request(listener, service, key(text));
 
-    byte[] announced = client.read(captured.length, SOON);
+    byte[] announced = client.read(captured.length, TIMEOUT);
     SyncFrame frame = only(SyncFrame.parse(announced));
-    assertThat(announced).isEqualTo(withVariables(captured, frame));
+    assertThat(announced).isEqualTo(withBackendAndLastAccess(captured, frame));
     assertThat(frame.lastAccess())
         .isBetween(SyncFrame.parse(captured).get(0).lastAccess() / 2, Long.MAX_VALUE);
     assertThat(client.readFrames(QUIET)).isEmpty();
@@ -59,15 +59,15 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void refreshEventMatchesCapturedBytesAndIsSentOncePerSecond() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.bytes("11");
     pound.request(0, 3, key("abc"));
-    SyncFrame added = only(SyncFrame.parse(client.read(captured.length, SOON)));
+    SyncFrame added = only(SyncFrame.parse(client.read(captured.length, TIMEOUT)));
 
     List<SyncFrame> updates = new ArrayList<>();
     int[] requests = {0};
     Awaitility.await()
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(10))
         .until(
             () -> {
@@ -78,7 +78,7 @@ abstract class SessionEventsContract extends PoundConformance {
             });
 
     for (SyncFrame update : updates) {
-      assertThat(update.encode(5)).isEqualTo(withVariables(captured, update));
+      assertThat(update.encode(5)).isEqualTo(withBackendAndLastAccess(captured, update));
       assertThat(update.backend()).isEqualTo(added.backend());
     }
     assertThat(updates.get(1).lastAccess()).isGreaterThan(updates.get(0).lastAccess());
@@ -87,21 +87,21 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void ipSessionEventMatchesCapturedBytes() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.bytes("12");
     byte[] first = Arrays.copyOf(captured, captured.length / 2);
     pound.request(0, 0, key("127.0.0.1"));
 
-    SyncFrame added = only(SyncFrame.parse(client.read(first.length, SOON)));
+    SyncFrame added = only(SyncFrame.parse(client.read(first.length, TIMEOUT)));
 
-    byte[] expected = withVariables(first, added);
+    byte[] expected = withBackendAndLastAccess(first, added);
     expected[5] = SyncFrame.ADD;
     assertThat(added.encode(5)).isEqualTo(expected);
   }
 
   @Test
   void poundctlAddDeleteAndFlushEventsMatchCapturedBytes() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
 
     pound.add(0, 3, key("ctlkey"), 1);
     pound.add(0, 3, key("ctlkey"), 0);
@@ -110,22 +110,22 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.add(0, 3, key("A".repeat(127)), 0);
     pound.flush(0, 3, 0);
 
-    List<SyncFrame> said = frames(client, 7);
-    assertThat(said).hasSize(7);
-    assertThat(said.get(0).encode(5))
-        .isEqualTo(withVariables(ProtocolCaptures.bytes("22"), said.get(0)));
-    assertThat(said.get(1).encode(5))
-        .isEqualTo(withVariables(ProtocolCaptures.bytes("23"), said.get(1)));
-    assertThat(said.get(3).encode(5)).isEqualTo(ProtocolCaptures.bytes("20"));
-    assertThat(said.get(4).encode(5))
-        .isEqualTo(withVariables(ProtocolCaptures.bytes("25"), said.get(4)));
-    assertThat(SyncFrame.concat(said.get(5).encode(5), said.get(6).encode(5)))
+    List<SyncFrame> events = frames(client, 7);
+    assertThat(events).hasSize(7);
+    assertThat(events.get(0).encode(5))
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("22"), events.get(0)));
+    assertThat(events.get(1).encode(5))
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("23"), events.get(1)));
+    assertThat(events.get(3).encode(5)).isEqualTo(ProtocolCaptures.bytes("20"));
+    assertThat(events.get(4).encode(5))
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("25"), events.get(4)));
+    assertThat(SyncFrame.concat(events.get(5).encode(5), events.get(6).encode(5)))
         .isEqualTo(ProtocolCaptures.bytes("26"));
   }
 
   @Test
   void aDeadBackendLosesAllItsSessions() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     pound.add(1, 1, key("a"), 0);
     pound.add(1, 1, key("b"), 0);
     pound.add(1, 1, key("c"), 1);
@@ -134,7 +134,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.killBackend(1, 1, 0);
 
     Awaitility.await()
-        .atMost(SOON)
+        .atMost(TIMEOUT)
         .until(() -> pound.sessions().stream().noneMatch(s -> s.backend() == 0));
     List<SyncFrame> deletes =
         frames(client, 2).stream().filter(f -> f.action() == SyncFrame.DELETE).toList();
@@ -143,7 +143,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void disablingABackendSendsNoEvents() throws IOException {
-    SyncClient client = listen();
+    SyncClient client = subscribeToEvents();
     pound.add(0, 3, key("a"), 1);
     frames(client, 1);
 
@@ -171,7 +171,7 @@ abstract class SessionEventsContract extends PoundConformance {
   void dumpFollowsPoundHashTableOrder() throws IOException {
     SyncClient client = connect();
     IntStream.range(0, 60).forEach(i -> sendUnchecked(client, write(0, 3, 0, "key-" + i)));
-    Awaitility.await().atMost(SOON).until(() -> pound.sessions().size() == 60);
+    Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 60);
     for (int i = 0; i < 45; i++) {
       pound.delete(0, 3, key("key-" + i));
     }

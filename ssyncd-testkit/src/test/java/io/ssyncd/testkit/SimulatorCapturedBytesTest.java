@@ -101,7 +101,7 @@ class SimulatorCapturedBytesTest {
       case "20" -> pound.delete(first.listener(), first.service(), first.key());
       case "26" -> pound.flush(first.listener(), first.service(), first.backend());
       default -> {
-        clock.advance(Fixture.LONG + 2L);
+        clock.advance(Fixture.LONG_TTL_SECONDS + 2L);
         pound.expireSessions();
       }
     }

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 class SimulatorExpiryTest extends ExpiryContract {
   @Override
   PoundProcess start(Path directory) throws IOException {
-    return PoundProcess.startSimulator(directory, Fixture.expiring());
+    return PoundProcess.startSimulator(directory, Fixture.farmWithShortTtl());
   }
 
   @Override

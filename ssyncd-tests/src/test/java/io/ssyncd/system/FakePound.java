@@ -36,7 +36,7 @@ public final class FakePound implements AutoCloseable {
     this.server = server;
   }
 
-  public static FakePound at(Path socket) throws IOException {
+  public static FakePound listenOn(Path socket) throws IOException {
     Files.deleteIfExists(socket);
     ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(socket));
@@ -64,10 +64,10 @@ public final class FakePound implements AutoCloseable {
 
   private void sendOnConnect(byte[] bytes, boolean ends) throws IOException {
     greeting = new Greeting(bytes, ends);
-    hangUp();
+    closeConnections();
   }
 
-  void hangUp() throws IOException {
+  void closeConnections() throws IOException {
     for (SocketChannel channel : open) {
       channel.close();
     }
@@ -94,7 +94,7 @@ public final class FakePound implements AutoCloseable {
         connections.incrementAndGet();
         open.add(channel);
         if (server.isOpen()) {
-          greetOne(channel);
+          sendInitialBytes(channel);
         } else {
           // close() has already closed the other connections and may have missed this one.
           channel.close();
@@ -108,7 +108,7 @@ public final class FakePound implements AutoCloseable {
   /**
    * Sends the initial bytes to a new connection. A client that has already disconnected is ignored.
    */
-  private void greetOne(SocketChannel channel) {
+  private void sendInitialBytes(SocketChannel channel) {
     Greeting now = greeting;
     try {
       channel.write(ByteBuffer.wrap(now.bytes()));
@@ -123,7 +123,7 @@ public final class FakePound implements AutoCloseable {
   @Override
   public void close() throws IOException {
     server.close();
-    hangUp();
+    closeConnections();
     Files.deleteIfExists(socket);
   }
 }

@@ -16,7 +16,7 @@ public final class Farms {
   /**
    * Two services with a session TTL of one day, so that expiry cannot explain a missing session.
    */
-  public static final String LASTING = "2x86400,3x86400";
+  public static final String LONG_TTL = "2x86400,3x86400";
 
   private Farms() {}
 }

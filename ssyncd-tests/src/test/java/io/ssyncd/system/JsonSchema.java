@@ -27,22 +27,22 @@ public final class JsonSchema {
   /** Maps each documented field path to its type, in the order of the manual. */
   private final Map<String, String> fields = new LinkedHashMap<>();
 
-  private final String verb;
+  private final String command;
 
-  private JsonSchema(String verb) {
-    this.verb = verb;
+  private JsonSchema(String command) {
+    this.command = command;
   }
 
   /**
    * Reads a command's schema from its section of the manual. One section heading may list several
    * commands.
    */
-  public static JsonSchema of(String verb) {
-    JsonSchema schema = new JsonSchema(verb);
+  public static JsonSchema of(String command) {
+    JsonSchema schema = new JsonSchema(command);
     boolean in = false;
     for (String line : manual()) {
       if (line.startsWith("## ")) {
-        in = List.of(line.substring(3).split(", ")).contains(verb);
+        in = List.of(line.substring(3).split(", ")).contains(command);
       }
       Matcher row = ROW.matcher(line);
       if (in && row.matches()) {
@@ -52,7 +52,7 @@ public final class JsonSchema {
         }
       }
     }
-    assertThat(schema.fields).as("the manual has a section " + verb).isNotEmpty();
+    assertThat(schema.fields).as("the manual has a section " + command).isNotEmpty();
     return schema;
   }
 
@@ -65,22 +65,24 @@ public final class JsonSchema {
   }
 
   /** Asserts that the document has every required field and no undocumented field. */
-  public void check(JsonNode document) {
-    assertThat(document.path("version").asInt()).as(verb + ": version").isEqualTo(1);
+  public void assertValid(JsonNode document) {
+    assertThat(document.path("version").asInt()).as(command + ": version").isEqualTo(1);
     for (Map.Entry<String, String> field : fields.entrySet()) {
       assertHasField(document, field.getKey(), field.getValue());
     }
     TreeSet<String> unknown = new TreeSet<>();
-    paths(document, "", unknown);
+    collectFieldPaths(document, "", unknown);
     unknown.removeIf(this::isKnown);
-    assertThat(unknown).as(verb + ": fields that docs/reference/json.md does not name").isEmpty();
+    assertThat(unknown)
+        .as(command + ": fields that docs/reference/json.md does not name")
+        .isEmpty();
   }
 
   /**
    * Returns all nodes at a dotted path, in which {@code *} matches every field and {@code []}
    * matches every array element.
    */
-  public static List<JsonNode> at(JsonNode document, String path) {
+  public static List<JsonNode> nodesAt(JsonNode document, String path) {
     List<JsonNode> now = List.of(document);
     for (String step : path.isEmpty() ? new String[0] : path.split("\\.")) {
       List<JsonNode> next = new ArrayList<>();
@@ -101,11 +103,11 @@ public final class JsonSchema {
   private void assertHasField(JsonNode document, String path, String type) {
     int dot = path.lastIndexOf('.');
     String name = path.substring(dot + 1);
-    for (JsonNode parent : at(document, dot < 0 ? "" : path.substring(0, dot))) {
+    for (JsonNode parent : nodesAt(document, dot < 0 ? "" : path.substring(0, dot))) {
       if (name.equals("*")) {
         parent.forEach(value -> assertType(path, type, value));
       } else if (parent.isObject() && (parent.has(name) || !type.endsWith("?"))) {
-        assertThat(parent.has(name)).as("%s: %s in %s", verb, path, parent).isTrue();
+        assertThat(parent.has(name)).as("%s: %s in %s", command, path, parent).isTrue();
         assertType(path, type, parent.get(name));
       }
     }
@@ -114,7 +116,7 @@ public final class JsonSchema {
   private void assertType(String path, String type, JsonNode value) {
     String bare = type.replace("?", "").replace(" or null", "");
     if (value.isNull()) {
-      assertThat(type).as("%s: %s is null", verb, path).contains("or null");
+      assertThat(type).as("%s: %s is null", command, path).contains("or null");
       return;
     }
     boolean is =
@@ -129,7 +131,7 @@ public final class JsonSchema {
           default ->
               throw new IllegalArgumentException("the manual's type of " + path + ": " + type);
         };
-    assertThat(is).as("%s: %s is a %s: %s", verb, path, type, value).isTrue();
+    assertThat(is).as("%s: %s is a %s: %s", command, path, type, value).isTrue();
   }
 
   private boolean isKnown(String path) {
@@ -148,16 +150,16 @@ public final class JsonSchema {
    * Collects all field paths recursively, including those inside arrays. Skips the record pairs in
    * the output of {@code diff}.
    */
-  private void paths(JsonNode node, String prefix, TreeSet<String> to) {
+  private void collectFieldPaths(JsonNode node, String prefix, TreeSet<String> to) {
     for (Map.Entry<String, JsonNode> field : node.properties()) {
       String path = prefix + field.getKey().replace('.', '_');
       to.add(path);
       if (field.getValue().isObject()) {
-        paths(field.getValue(), path + ".", to);
-      } else if (!verb.equals("diff") || !path.equals("records")) {
+        collectFieldPaths(field.getValue(), path + ".", to);
+      } else if (!command.equals("diff") || !path.equals("records")) {
         for (JsonNode element : field.getValue()) {
           if (element.isObject()) {
-            paths(element, path + "[].", to);
+            collectFieldPaths(element, path + "[].", to);
           }
         }
       }

@@ -37,7 +37,7 @@ public abstract class LoadedClusterFixture {
             // acknowledged session identifies the leader.
             .addConfigLine("http.adopt = never")
             .environment("SSYNCD_JAVA_OPTS", "")
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     cluster.startPounds().start();
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);

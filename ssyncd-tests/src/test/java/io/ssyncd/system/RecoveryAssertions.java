@@ -18,7 +18,7 @@ public final class RecoveryAssertions {
    *
    * @return the leader
    */
-  public static DaemonMember check(
+  public static DaemonMember assertRecovered(
       DaemonCluster cluster, AcknowledgedSessions acknowledged, SteadyClientTraffic clients) {
     clients.stop();
     DaemonMember leader = cluster.awaitLeader();

@@ -15,10 +15,10 @@ public final class WriteReportJson {
    * Returns the report for the single farm, table or map that was written, and fails if there is
    * not exactly one.
    */
-  public static JsonNode of(ExternalCommand.Result answer) throws IOException {
-    JsonNode scopes = JSON.readTree(answer.out()).path("scopes");
+  public static JsonNode of(ExternalCommand.Result result) throws IOException {
+    JsonNode scopes = JSON.readTree(result.out()).path("scopes");
     if (scopes.size() != 1) {
-      throw new AssertionError("not one scope: " + answer);
+      throw new AssertionError("not one scope: " + result);
     }
     return scopes.path(0);
   }

@@ -16,7 +16,7 @@ public class ClusterView extends JsonView {
   }
 
   /** Returns the name of the responding member. */
-  public String node() {
+  public String memberName() {
     return string("node");
   }
 
@@ -32,7 +32,7 @@ public class ClusterView extends JsonView {
     return field("appliedIndex").asLong();
   }
 
-  public boolean quorum() {
+  public boolean hasQuorum() {
     return field("quorum").asBoolean();
   }
 

@@ -10,7 +10,7 @@ public final class DataActionResponse extends JsonView {
     super(json);
   }
 
-  public String set() {
+  public String datasetName() {
     return string("set");
   }
 
@@ -22,7 +22,7 @@ public final class DataActionResponse extends JsonView {
     return field("dryRun").asBoolean();
   }
 
-  public List<String> dropped() {
+  public List<String> droppedNames() {
     return strings("dropped");
   }
 }

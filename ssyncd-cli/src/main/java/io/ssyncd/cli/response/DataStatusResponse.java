@@ -10,7 +10,7 @@ public final class DataStatusResponse extends JsonView {
     super(json);
   }
 
-  public List<Dataset> sets() {
+  public List<Dataset> datasets() {
     return listOf(field("sets"), Dataset::new);
   }
 
@@ -31,15 +31,15 @@ public final class DataStatusResponse extends JsonView {
     }
 
     /** Returns the member on which the dataset is or was last writable. */
-    public String live() {
+    public String liveMember() {
       return string(LIVE);
     }
 
-    public boolean serving() {
+    public boolean isLiveOnLeader() {
       return field("serving").asBoolean();
     }
 
-    public String origin() {
+    public String originDescription() {
       return string("origin");
     }
 
@@ -48,12 +48,12 @@ public final class DataStatusResponse extends JsonView {
       return listOf(field("generations"), Generation::new);
     }
 
-    public List<DatasetReplica> copies() {
+    public List<DatasetReplica> replicas() {
       return listOf(field("copies"), DatasetReplica::new);
     }
 
     /** Returns the members on which replication of the dataset is failing. */
-    public List<String> failing() {
+    public List<String> failingMembers() {
       return strings("failing");
     }
 
@@ -73,7 +73,7 @@ public final class DataStatusResponse extends JsonView {
       return string("name");
     }
 
-    public String at() {
+    public String takenAt() {
       return timestamp("at");
     }
   }

@@ -11,7 +11,7 @@ public final class DiffResponse extends JsonView {
     super(json);
   }
 
-  public long index() {
+  public long logIndex() {
     return field("index").asLong();
   }
 
@@ -27,7 +27,7 @@ public final class DiffResponse extends JsonView {
    * Returns descriptions of the differences in those parts of the replicated state that are not
    * records.
    */
-  public List<String> rest() {
+  public List<String> otherDifferences() {
     return strings("rest");
   }
 
@@ -36,7 +36,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /** Returns whether more records differ than are listed. */
-  public boolean more() {
+  public boolean hasMoreRecords() {
     return field("more").asBoolean();
   }
 

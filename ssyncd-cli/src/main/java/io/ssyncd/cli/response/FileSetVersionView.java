@@ -23,7 +23,7 @@ public final class FileSetVersionView extends JsonView {
     return string("author");
   }
 
-  public String at() {
+  public String publishedAt() {
     return timestamp("at");
   }
 
@@ -36,7 +36,7 @@ public final class FileSetVersionView extends JsonView {
   }
 
   /** Returns why this version was refused or rolled back, or an empty string. */
-  public String why() {
+  public String failureReason() {
     return string("why", "");
   }
 }

@@ -15,7 +15,7 @@ public final class FilesDiffResponse extends JsonView {
    * Returns the member name or version number with which the local files were compared, or an empty
    * string if no version has been published.
    */
-  public String against() {
+  public String comparedWith() {
     return string("against");
   }
 
@@ -24,16 +24,16 @@ public final class FilesDiffResponse extends JsonView {
   }
 
   /** Returns how many differing files were omitted from the response. */
-  public long more() {
+  public long omittedFileCount() {
     return field("more").asLong();
   }
 
-  public boolean hasWithheld() {
+  public boolean hasUnreplicatedFiles() {
     return json().hasNonNull(WITHHELD);
   }
 
   /** Returns a description of the local files that this host cannot replicate. */
-  public String withheld() {
+  public String unreplicatedFilesText() {
     return string(WITHHELD);
   }
 
@@ -53,7 +53,7 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /** Returns the attributes that differ, such as {@code content}. */
-    public List<String> what() {
+    public List<String> changedAttributes() {
       return strings("what");
     }
 
@@ -62,7 +62,7 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /** Returns why the content is not shown, or an empty string. */
-    public String hidden() {
+    public String contentHiddenReason() {
       return string("hidden", "");
     }
 
@@ -70,12 +70,12 @@ public final class FilesDiffResponse extends JsonView {
      * Returns a file attribute's value in the version or on the member being compared against, or a
      * dash if there is none.
      */
-    public String before(String attribute) {
+    public String oldValue(String attribute) {
       return field("before").path(attribute).asText("-");
     }
 
     /** Returns a file attribute's value on this host, or a dash if there is none. */
-    public String after(String attribute) {
+    public String newValue(String attribute) {
       return field("after").path(attribute).asText("-");
     }
   }

@@ -13,7 +13,7 @@ public final class FilesDismissResponse extends JsonView {
     super(json);
   }
 
-  public String set() {
+  public String fileSetName() {
     return string("set");
   }
 
@@ -33,7 +33,7 @@ public final class FilesDismissResponse extends JsonView {
       return string("name");
     }
 
-    public int copies() {
+    public int conflictCopyCount() {
       return field("copies").asInt();
     }
 

@@ -11,7 +11,7 @@ public final class FilesHistoryResponse extends JsonView {
   }
 
   /** Returns the number of the version in use. */
-  public long current() {
+  public long currentVersionNumber() {
     return field("current").asLong();
   }
 

@@ -9,7 +9,7 @@ public final class FilesPublishResponse extends JsonView {
     super(json);
   }
 
-  public String set() {
+  public String fileSetName() {
     return string("set");
   }
 
@@ -17,17 +17,17 @@ public final class FilesPublishResponse extends JsonView {
     return string("result");
   }
 
-  public long number() {
+  public long versionNumber() {
     return field("number").asLong();
   }
 
   /** Returns the number of the previous version, or 0 if there is none. */
-  public long base() {
+  public long previousVersionNumber() {
     return field("base").asLong();
   }
 
   /** Returns why the new version was refused or rolled back, or an empty string. */
-  public String why() {
+  public String failureReason() {
     return string("why", "");
   }
 }

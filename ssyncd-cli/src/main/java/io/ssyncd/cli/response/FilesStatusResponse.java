@@ -10,14 +10,14 @@ public final class FilesStatusResponse extends JsonView {
     super(json);
   }
 
-  public List<FileSetStatus> sets() {
+  public List<FileSetStatus> fileSets() {
     return listOf(field("sets"), FileSetStatus::new);
   }
 
   /** The state of one file set on all members. */
   public static final class FileSetStatus extends JsonView {
     private static final String CURRENT = "current";
-    private static final String COMING = "coming";
+    private static final String PENDING_VERSION = "coming";
 
     FileSetStatus(JsonNode json) {
       super(json);
@@ -31,25 +31,25 @@ public final class FilesStatusResponse extends JsonView {
       return string("path");
     }
 
-    public boolean equal() {
+    public boolean isEqualOnAllMembers() {
       return field("equal").asBoolean();
     }
 
-    public boolean hasCurrent() {
+    public boolean hasCurrentVersion() {
       return field(CURRENT).isObject();
     }
 
-    public FileSetVersionView current() {
+    public FileSetVersionView currentVersion() {
       return new FileSetVersionView(field(CURRENT));
     }
 
-    public boolean hasComing() {
-      return field(COMING).isObject();
+    public boolean hasPendingVersion() {
+      return field(PENDING_VERSION).isObject();
     }
 
     /** Returns the version that is being published. */
-    public FileSetVersionView coming() {
-      return new FileSetVersionView(field(COMING));
+    public FileSetVersionView pendingVersion() {
+      return new FileSetVersionView(field(PENDING_VERSION));
     }
 
     public List<MemberFiles> members() {
@@ -72,12 +72,12 @@ public final class FilesStatusResponse extends JsonView {
       return field("reachable").asBoolean();
     }
 
-    public boolean equal() {
+    public boolean matchesCurrentVersion() {
       return field("equal").asBoolean();
     }
 
     /** Returns the version number, or 0 if the member has no version. */
-    public long number() {
+    public long versionNumber() {
       return field("number").asLong();
     }
 
@@ -85,12 +85,12 @@ public final class FilesStatusResponse extends JsonView {
       return string("digest", "-");
     }
 
-    public String readAt() {
+    public String lastScannedAt() {
       return timestamp("readAt");
     }
 
     /** Returns the problem that the member reports, or an empty string. */
-    public String text() {
+    public String problem() {
       return string("text");
     }
   }

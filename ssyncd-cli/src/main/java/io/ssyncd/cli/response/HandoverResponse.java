@@ -19,14 +19,14 @@ public final class HandoverResponse extends JsonView {
     return string(SUCCESSOR, "");
   }
 
-  public boolean hasForced() {
+  public boolean hasOverriddenRefusal() {
     return json().hasNonNull(FORCED);
   }
 
   /**
    * Returns the reason for which the daemon would have refused the command without {@code --force}.
    */
-  public String forced() {
+  public String overriddenRefusal() {
     return string(FORCED);
   }
 
@@ -39,7 +39,7 @@ public final class HandoverResponse extends JsonView {
    * Returns how many seconds the caller should add to its usual timeout when it waits for the
    * daemon to exit.
    */
-  public long delaySeconds() {
+  public long extraExitDelaySeconds() {
     return field("delaySeconds").asLong();
   }
 }

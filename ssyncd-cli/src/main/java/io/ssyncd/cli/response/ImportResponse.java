@@ -14,7 +14,7 @@ public final class ImportResponse extends JsonView {
     super(json);
   }
 
-  public String master() {
+  public String legacyMasterAddress() {
     return string("master");
   }
 
@@ -31,11 +31,11 @@ public final class ImportResponse extends JsonView {
     return field("complete").asBoolean();
   }
 
-  public long seconds() {
+  public long elapsedSeconds() {
     return field("seconds").asLong();
   }
 
-  public long clearsIgnored() {
+  public long ignoredClearRequests() {
     return field("clearsIgnored").asLong();
   }
 
@@ -58,7 +58,7 @@ public final class ImportResponse extends JsonView {
       super(json);
     }
 
-    public long frames() {
+    public long messageCount() {
       return field("frames").asLong();
     }
 
@@ -77,12 +77,12 @@ public final class ImportResponse extends JsonView {
     /**
      * Returns how many messages were skipped because they only refreshed a record's last-used time.
      */
-    public long thinned() {
+    public long skippedRefreshes() {
       return field("thinned").asLong();
     }
 
     /** Returns how many messages were ignored because the cluster already had a newer record. */
-    public long older() {
+    public long outdatedMessages() {
       return field("older").asLong();
     }
 
@@ -91,22 +91,22 @@ public final class ImportResponse extends JsonView {
     }
 
     /** Returns how many of the legacy master's deletions were applied. */
-    public long removed() {
+    public long appliedDeletions() {
       return field("removed").asLong();
     }
 
     /** Returns how many of the legacy master's deletions are still pending. */
-    public long held() {
+    public long pendingDeletions() {
       return field("held").asLong();
     }
 
     /** Returns how many of the legacy master's deletions were not applied. */
-    public long kept() {
+    public long unappliedDeletions() {
       return field("kept").asLong();
     }
 
     /** Returns the number of refused messages by reason. */
-    public Map<String, Long> refused() {
+    public Map<String, Long> refusedByReason() {
       return countsOf(field("refused"));
     }
   }

@@ -102,19 +102,19 @@ public final class MemberView extends JsonView {
       return field("reported").asBoolean(true);
     }
 
-    public List<Subject> subjects() {
-      return listOf(field("subjects"), Subject::new);
+    public List<ComponentReadiness> components() {
+      return listOf(field("subjects"), ComponentReadiness::new);
     }
   }
 
   /** The failover readiness of one component of a member, such as a farm or a file set. */
-  public static final class Subject extends JsonView {
+  public static final class ComponentReadiness extends JsonView {
 
-    Subject(JsonNode json) {
+    ComponentReadiness(JsonNode json) {
       super(json);
     }
 
-    public String subject() {
+    public String componentName() {
       return string("subject");
     }
 

@@ -18,35 +18,35 @@ public final class PurgeResponse extends JsonView {
     return listOf(field("scopes"), ScopeCount::new);
   }
 
-  public Erasure members() {
-    return new Erasure(field("members"));
+  public ErasureProgress erasureProgress() {
+    return new ErasureProgress(field("members"));
   }
 
   /**
    * Returns the local kernel tables and maps from which the purged records could not be removed.
    */
-  public List<String> stays() {
+  public List<String> unpurgedLocalTables() {
     return strings("stays");
   }
 
   /**
    * The names of the members, grouped by their progress in erasing the purged records from disk.
    */
-  public static final class Erasure extends JsonView {
+  public static final class ErasureProgress extends JsonView {
 
-    Erasure(JsonNode json) {
+    ErasureProgress(JsonNode json) {
       super(json);
     }
 
-    public List<String> done() {
+    public List<String> finishedMembers() {
       return strings("done");
     }
 
-    public List<String> pending() {
+    public List<String> pendingMembers() {
       return strings("open");
     }
 
-    public List<String> unreachable() {
+    public List<String> unreachableMembers() {
       return strings("away");
     }
   }

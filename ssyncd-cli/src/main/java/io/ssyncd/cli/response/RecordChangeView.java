@@ -30,7 +30,7 @@ public final class RecordChangeView extends RecordView {
     return string(INDEX);
   }
 
-  public String at() {
+  public String changedAt() {
     return timestamp("at");
   }
 }

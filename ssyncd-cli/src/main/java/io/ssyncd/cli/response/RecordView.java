@@ -46,12 +46,12 @@ public class RecordView extends ScopeView {
     return string(KEY);
   }
 
-  public boolean hasName() {
+  public boolean hasKeyAlias() {
     return json().hasNonNull(NAME);
   }
 
   /** Returns the alias that is shown in place of a secret session key. */
-  public String name() {
+  public String keyAlias() {
     return string(NAME);
   }
 
@@ -93,7 +93,7 @@ public class RecordView extends ScopeView {
   }
 
   /** Returns whether this host's Pound has the service. The default is true. */
-  public boolean serviceHere() {
+  public boolean isServiceConfiguredLocally() {
     return field("serviceHere").asBoolean(true);
   }
 
@@ -114,7 +114,7 @@ public class RecordView extends ScopeView {
   }
 
   /** Returns whether this host's Pound has the backend. The default is true. */
-  public boolean backendHere() {
+  public boolean isBackendConfiguredLocally() {
     return field("backendHere").asBoolean(true);
   }
 
@@ -132,12 +132,12 @@ public class RecordView extends ScopeView {
     return field("lastAccessMs").asLong();
   }
 
-  public boolean hasStampsMs() {
+  public boolean hasPacketTimestamps() {
     return json().has(STAMPS_MS);
   }
 
   /** Returns the packet timestamps of an xt_recent entry, in milliseconds since 1970. */
-  public List<Long> stampsMs() {
+  public List<Long> packetTimestampsMs() {
     return longs(STAMPS_MS);
   }
 

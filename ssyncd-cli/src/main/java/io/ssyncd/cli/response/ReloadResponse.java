@@ -11,15 +11,15 @@ public final class ReloadResponse extends JsonView {
   }
 
   /** Returns the configuration keys whose new values are in effect. */
-  public List<String> changed() {
+  public List<String> appliedKeys() {
     return strings("taken");
   }
 
-  public List<String> needingRestart() {
+  public List<String> keysNeedingRestart() {
     return strings("restart");
   }
 
-  public List<String> failed() {
+  public List<String> failures() {
     return strings("failed");
   }
 

@@ -33,7 +33,7 @@ public final class ReplyLine extends JsonView {
         : JsonNodeFactory.instance.objectNode();
   }
 
-  public int exitOr(int fallback) {
+  public int exitCodeOr(int fallback) {
     return field("exit").asInt(fallback);
   }
 }

@@ -18,12 +18,12 @@ public final class SearchResponse extends JsonView {
     return field("secretsSkipped").asBoolean();
   }
 
-  public LogRange log() {
+  public LogRange searchedLogRange() {
     return new LogRange(field("log"));
   }
 
   /** Returns whether more records match than are listed. */
-  public boolean more() {
+  public boolean hasMoreMatches() {
     return field("more").asBoolean();
   }
 
@@ -42,11 +42,11 @@ public final class SearchResponse extends JsonView {
       super(json);
     }
 
-    public long from() {
+    public long firstIndex() {
       return field("from").asLong();
     }
 
-    public long to() {
+    public long lastIndex() {
       return field("to").asLong();
     }
   }
@@ -59,12 +59,12 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns the Raft log entry that assigned the client to its current backend. */
-    public LogPosition since() {
+    public LogPosition assignedAt() {
       return new LogPosition(field("since"));
     }
 
     /** Returns the Raft log entry that last updated the record. */
-    public LogPosition latest() {
+    public LogPosition lastUpdatedAt() {
       return new LogPosition(field("latest"));
     }
   }
@@ -88,7 +88,7 @@ public final class SearchResponse extends JsonView {
       return field(INDEX).asLong();
     }
 
-    public String at() {
+    public String time() {
       return timestamp("at");
     }
 
@@ -96,7 +96,7 @@ public final class SearchResponse extends JsonView {
      * Returns whether this is certainly the log entry that first assigned the client to its
      * backend. False means that an earlier, compacted entry may have done so.
      */
-    public boolean certain() {
+    public boolean isCertainlyFirstAssignment() {
       return field("certain").asBoolean();
     }
   }
@@ -109,7 +109,7 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns how many older changes were omitted. */
-    public long older() {
+    public long omittedChangeCount() {
       return field("older").asLong();
     }
 
@@ -118,7 +118,7 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns whether the record still exists. */
-    public boolean held() {
+    public boolean stillExists() {
       return field("held").asBoolean();
     }
   }

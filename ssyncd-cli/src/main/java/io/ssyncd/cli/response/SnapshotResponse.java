@@ -32,12 +32,12 @@ public final class SnapshotResponse extends JsonView {
   }
 
   /** Returns how many records a restore kept because they are newer than the file. */
-  public long kept() {
+  public long newerRecordsKept() {
     return field("kept").asLong();
   }
 
   /** Returns whether an unfinished restore was discarded. */
-  public boolean abandoned() {
+  public boolean wasRestoreDiscarded() {
     return field("abandoned").asBoolean();
   }
 
@@ -45,7 +45,7 @@ public final class SnapshotResponse extends JsonView {
     return json().has(kind);
   }
 
-  public long recordsOf(String kind) {
+  public long recordCount(String kind) {
     return field(kind).asLong();
   }
 

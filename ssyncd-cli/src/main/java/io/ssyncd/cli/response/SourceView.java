@@ -31,7 +31,7 @@ public final class SourceView extends ScopeView {
     return field(CONNECTED).asBoolean();
   }
 
-  public OptionalLong events() {
+  public OptionalLong eventCount() {
     return optionalLong("events");
   }
 
@@ -39,7 +39,7 @@ public final class SourceView extends ScopeView {
    * Returns how many local sessions already existed when this member became leader and are not
    * replicated.
    */
-  public long notAdopted() {
+  public long unreplicatedPreexistingSessions() {
     return field("notAdopted").asLong();
   }
 

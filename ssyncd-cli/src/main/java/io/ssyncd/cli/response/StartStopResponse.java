@@ -10,7 +10,7 @@ public final class StartStopResponse extends JsonView {
   }
 
   /** Returns whether no replication of the requested record kind was running before the request. */
-  public boolean first() {
+  public boolean wasStoppedBefore() {
     return field("first").asBoolean();
   }
 }

@@ -57,7 +57,7 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** Returns the members that have not been upgraded yet. */
-  public List<String> awaited() {
+  public List<String> membersAwaitingUpgrade() {
     return strings("awaited");
   }
 
@@ -94,25 +94,25 @@ public final class StatusResponse extends ClusterView {
      * Returns the location of the virtual IP address, such as {@code here} for this host. The
      * default is {@code unwatched}, which means that the daemon monitors no VIP.
      */
-    public String vip() {
+    public String vipLocation() {
       return string("vip", "unwatched");
     }
 
-    public boolean hasTrack() {
+    public boolean hasTrackValue() {
       return field(TRACK).isNumber();
     }
 
     /** Returns the number in the track file, which keepalived adds to its VRRP priority. */
-    public int track() {
+    public int trackValue() {
       return field(TRACK).asInt();
     }
 
-    public String trackWhy() {
+    public String trackValueReason() {
       return string("trackWhy");
     }
 
     /** Returns the state of each VRRP instance by name. */
-    public Map<String, String> instances() {
+    public Map<String, String> vrrpInstanceStates() {
       return stringMap("instances");
     }
   }
@@ -190,7 +190,7 @@ public final class StatusResponse extends ClusterView {
       return string("name");
     }
 
-    public boolean equal() {
+    public boolean isEqualOnAllMembers() {
       return field("equal").asBoolean();
     }
 
@@ -199,7 +199,7 @@ public final class StatusResponse extends ClusterView {
     }
 
     /** Returns the members whose files differ. */
-    public List<String> apart() {
+    public List<String> differingMembers() {
       return strings("apart");
     }
   }

@@ -18,7 +18,7 @@ public final class SupportResult extends JsonView {
   }
 
   /** Returns the error message for each archive entry that could not be collected. */
-  public Map<String, String> missing() {
+  public Map<String, String> failedEntries() {
     return stringMap("missing");
   }
 }

@@ -10,7 +10,7 @@ public final class TopResponse extends ClusterView {
     super(json);
   }
 
-  public String at() {
+  public String time() {
     return timestamp("at");
   }
 
@@ -31,7 +31,7 @@ public final class TopResponse extends ClusterView {
   }
 
   /** Returns how many backends the daemon omitted from the response. */
-  public long moreBackends() {
+  public long omittedBackendCount() {
     return field("moreBackends").asLong();
   }
 
@@ -60,19 +60,19 @@ public final class TopResponse extends ClusterView {
       super(json);
     }
 
-    public String at() {
+    public String time() {
       return timestamp("at");
     }
 
-    public boolean hasFrom() {
+    public boolean hasPreviousLeader() {
       return json().hasNonNull(FROM);
     }
 
-    public String from() {
+    public String previousLeader() {
       return string(FROM);
     }
 
-    public String to() {
+    public String newLeader() {
       return string("to");
     }
 
@@ -80,12 +80,12 @@ public final class TopResponse extends ClusterView {
       return field("leaderlessMs").asLong();
     }
 
-    public boolean hasIngestingMs() {
+    public boolean hasTimeToIngest() {
       return json().hasNonNull(INGESTING_MS);
     }
 
     /** Returns how many milliseconds the new leader took to begin replicating its local changes. */
-    public long ingestingMs() {
+    public long timeToIngestMs() {
       return field(INGESTING_MS).asLong();
     }
   }

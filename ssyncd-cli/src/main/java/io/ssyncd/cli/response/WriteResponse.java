@@ -32,7 +32,7 @@ public final class WriteResponse extends JsonView {
   }
 
   /** Returns whether the records came from the local replica without a quorum. */
-  public boolean lastKnown() {
+  public boolean usedLocalReplica() {
     return field("lastKnown").asBoolean();
   }
 
@@ -82,17 +82,17 @@ public final class WriteResponse extends JsonView {
     }
 
     /** Returns how many records failed verification. */
-    public OptionalLong mismatched() {
+    public OptionalLong failedVerification() {
       return optionalLong("mismatched");
     }
 
     /** Returns how many records exist only on this host. */
-    public OptionalLong extra() {
+    public OptionalLong localOnlyCount() {
       return optionalLong("extra");
     }
 
     /** Returns the number of refused or skipped records by reason. */
-    public Map<String, Long> reasons() {
+    public Map<String, Long> refusalCountsByReason() {
       return countsOf(field("reasons"));
     }
 
@@ -101,7 +101,7 @@ public final class WriteResponse extends JsonView {
     }
 
     /** Returns a sample of what a dry run would do. */
-    public List<String> planned() {
+    public List<String> plannedChanges() {
       return strings("planned");
     }
 

@@ -32,8 +32,9 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   }
 
   private RecordKindArgument(Stream<String> more) {
-    Stream<String> ours = allKindNames().stream().filter(word -> !word.equals(Kind.CUSTOM.word()));
-    this.completions = Stream.concat(ours, more).toList();
+    Stream<String> builtInKinds =
+        allKindNames().stream().filter(word -> !word.equals(Kind.CUSTOM.word()));
+    this.completions = Stream.concat(builtInKinds, more).toList();
   }
 
   @Override

@@ -90,17 +90,17 @@ public final class CliContext {
    * Returns a control socket request for the named command. The caller adds the command's
    * arguments.
    */
-  public static ObjectNode newRequest(String verb) {
-    return JsonNodeFactory.instance.objectNode().put("verb", verb);
+  public static ObjectNode newRequest(String commandName) {
+    return JsonNodeFactory.instance.objectNode().put("verb", commandName);
   }
 
   /** Sends a request and waits for its result. Streamed items are discarded. */
-  public DaemonResponse sendRequestWithFile(ObjectNode request) throws ControlException {
-    return sendRequestWithFile(request, item -> {});
+  public DaemonResponse sendRequest(ObjectNode request) throws ControlException {
+    return sendRequest(request, item -> {});
   }
 
   /** Sends a request, and passes each streamed item to {@code items} on the calling thread. */
-  public DaemonResponse sendRequestWithFile(ObjectNode request, ControlClient.ItemListener items)
+  public DaemonResponse sendRequest(ObjectNode request, ControlClient.ItemListener items)
       throws ControlException {
     return ControlClient.sendRequest(socket, request, TIMEOUT, items);
   }
@@ -122,8 +122,7 @@ public final class CliContext {
   public DaemonResponse sendWithProgress(ObjectNode request, String activity)
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(activity)) {
-      return sendRequestWithFile(
-          request, item -> progress.setDetail(new ProgressItem(item).step()));
+      return sendRequest(request, item -> progress.setDetail(new ProgressItem(item).step()));
     }
   }
 
@@ -159,13 +158,13 @@ public final class CliContext {
    * @param renderer produces the text format
    * @return the exit code of the response
    */
-  public int print(DaemonResponse answer, Function<JsonNode, String> renderer) {
+  public int printResponse(DaemonResponse response, Function<JsonNode, String> renderer) {
     if (isJson()) {
-      printJson(answer.result());
+      printJson(response.result());
     } else {
-      printUtf8(renderer.apply(answer.result()));
+      printUtf8(renderer.apply(response.result()));
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 
   public void printBytes(byte[] bytes) {

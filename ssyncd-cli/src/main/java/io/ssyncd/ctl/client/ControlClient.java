@@ -124,13 +124,13 @@ public final class ControlClient {
         throw new ControlException(
             ExitCode.ABSENT,
             "broken-off",
-            "The connection to ssyncd on " + socket + " failed: " + IoErrorText.of(e) + ".");
+            "The connection to ssyncd on " + socket + " failed: " + IoErrorText.describe(e) + ".");
       }
     } catch (IOException e) {
       throw new ControlException(
           ExitCode.INTERNAL,
           "no-socket",
-          "Cannot create a Unix socket: " + IoErrorText.of(e) + ".");
+          "Cannot create a Unix socket: " + IoErrorText.describe(e) + ".");
     }
   }
 
@@ -164,10 +164,10 @@ public final class ControlClient {
         items.onItem(item);
       } else if (reply.hasError()) {
         throw new ControlException(
-            reply.exitOr(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
+            reply.exitCodeOr(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
       } else {
 
-        return new DaemonResponse(reply.exitOr(ExitCode.INTERNAL), reply.result());
+        return new DaemonResponse(reply.exitCodeOr(ExitCode.INTERNAL), reply.result());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");
@@ -190,11 +190,11 @@ public final class ControlClient {
                 + ". Run as root, or join the Unix group named by the setting control.group,"
                 + " control.viewers or control.secrets.");
       }
-      String why = Files.exists(socket) ? "accepts no connections" : "does not exist";
+      String problem = Files.exists(socket) ? "accepts no connections" : "does not exist";
       throw new ControlException(
           ExitCode.ABSENT,
           ControlException.NOT_RUNNING,
-          "ssyncd is not running here: the control socket " + socket + " " + why + ".");
+          "ssyncd is not running here: the control socket " + socket + " " + problem + ".");
     }
   }
 }

@@ -22,9 +22,10 @@ public final class DaemonExitWaiter {
    */
   public static void awaitExit(CliContext context, HandoverResponse response) {
     long pid = response.pid();
-    long until = System.nanoTime() + TIMEOUT.plusSeconds(response.delaySeconds()).toNanos();
+    long deadlineNanos =
+        System.nanoTime() + TIMEOUT.plusSeconds(response.extraExitDelaySeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
-      while (pid > 0 && isRunning(pid) && System.nanoTime() - until < 0) {
+      while (pid > 0 && isRunning(pid) && System.nanoTime() - deadlineNanos < 0) {
         Thread.sleep(POLL_INTERVAL.toMillis());
       }
     } catch (InterruptedException e) {

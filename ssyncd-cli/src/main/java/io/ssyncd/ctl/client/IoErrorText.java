@@ -10,7 +10,7 @@ import java.util.Objects;
 public final class IoErrorText {
   private IoErrorText() {}
 
-  public static String of(IOException failure) {
+  public static String describe(IOException failure) {
     if (failure instanceof NoSuchFileException) {
       return "no such file or directory";
     }

@@ -75,11 +75,11 @@ public final class MaintenanceCommand extends BaseCommand {
             .put("to", to.toString())
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
-    DaemonResponse answer = context.sendWithProgress(request, "handing over");
-    HandoverResponse handover = new HandoverResponse(answer.result());
+    DaemonResponse response = context.sendWithProgress(request, "handing over");
+    HandoverResponse handover = new HandoverResponse(response.result());
     String successor = handover.successor();
     if (context.isJson()) {
-      context.printJson(answer.result());
+      context.printJson(response.result());
     } else if (to == TargetState.OFF) {
       context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
     } else {
@@ -87,9 +87,9 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.hasForced()) {
-      context.err().println(TerminalEscaper.escape(handover.forced()));
+    if (handover.hasOverriddenRefusal()) {
+      context.err().println(TerminalEscaper.escape(handover.overriddenRefusal()));
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

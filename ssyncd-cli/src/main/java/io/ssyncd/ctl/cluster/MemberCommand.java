@@ -23,13 +23,13 @@ public final class MemberCommand extends BaseCommand {
 
   private static int sendMembershipChange(
       CliContext context, ObjectNode request, String successMessage) throws ControlException {
-    DaemonResponse answer = context.sendWithProgress(request, "changing the membership");
+    DaemonResponse response = context.sendWithProgress(request, "changing the membership");
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
+      context.printVersionedJson(response.result());
     } else {
       context.printUtf8(successMessage + "\n");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 
   /** Implements {@code ssyncdctl member add}. */

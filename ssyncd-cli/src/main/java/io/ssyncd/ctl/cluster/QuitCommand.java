@@ -21,11 +21,11 @@ public final class QuitCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("quit"));
-    DaemonExitWaiter.awaitExit(context, new HandoverResponse(answer.result()));
+    DaemonResponse response = context.sendRequest(CliContext.newRequest("quit"));
+    DaemonExitWaiter.awaitExit(context, new HandoverResponse(response.result()));
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
+      context.printVersionedJson(response.result());
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

@@ -28,16 +28,16 @@ public final class ReloadCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(CliContext.newRequest("reload"), "reloading"),
         json -> ReloadCommand.formatResult(new ReloadResponse(json)));
   }
 
   private static String formatResult(ReloadResponse result) {
     StringBuilder out = new StringBuilder();
-    appendKeyList(out, "changed: ", result.changed());
-    appendKeyList(out, "needs a restart: ", result.needingRestart());
-    result.failed().forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
+    appendKeyList(out, "changed: ", result.appliedKeys());
+    appendKeyList(out, "needs a restart: ", result.keysNeedingRestart());
+    result.failures().forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");
     }
@@ -47,11 +47,11 @@ public final class ReloadCommand extends BaseCommand {
     return out.toString();
   }
 
-  private static void appendKeyList(StringBuilder out, String what, List<String> keys) {
+  private static void appendKeyList(StringBuilder out, String label, List<String> keys) {
     List<String> all = new ArrayList<>();
     keys.forEach(key -> all.add(TerminalEscaper.escape(key)));
     if (!all.isEmpty()) {
-      out.append(what).append(String.join(", ", all)).append('\n');
+      out.append(label).append(String.join(", ", all)).append('\n');
     }
   }
 }

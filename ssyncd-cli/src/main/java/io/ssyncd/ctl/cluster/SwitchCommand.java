@@ -86,27 +86,27 @@ public final class SwitchCommand extends BaseCommand {
               "ssyncdctl: Ignoring the address and port, because members already know each other's"
                   + " addresses.");
     }
-    DaemonResponse answer =
+    DaemonResponse response =
         context.sendWithProgress(
             CliContext.newRequest("switch")
                 .put("to", to.name().toLowerCase(Locale.ROOT))
                 .put("force", force)
                 .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
-    HandoverResponse handover = new HandoverResponse(answer.result());
+    HandoverResponse handover = new HandoverResponse(response.result());
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
+      context.printVersionedJson(response.result());
     }
-    if (handover.hasForced()) {
+    if (handover.hasOverriddenRefusal()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.forced())
+                  + TerminalEscaper.escape(handover.overriddenRefusal())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 
   private void validateLegacyArguments() {

@@ -31,8 +31,8 @@ public final class DataCommand extends BaseCommand {
    * Prints the status of a dataset, or of all datasets if the name is empty. Returns the exit code.
    */
   static int printStatus(CliContext context, String set) throws ControlException {
-    return context.print(
-        context.sendRequestWithFile(CliContext.newRequest("data-status").put("set", set)),
+    return context.printResponse(
+        context.sendRequest(CliContext.newRequest("data-status").put("set", set)),
         json -> DatasetText.formatStatus(new DataStatusResponse(json)));
   }
 }

@@ -52,7 +52,7 @@ final class DataDropCommand extends BaseCommand {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "dropping " + name),
         json -> DatasetText.formatDropResult(new DataActionResponse(json)));
   }

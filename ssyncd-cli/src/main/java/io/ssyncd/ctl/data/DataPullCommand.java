@@ -29,7 +29,7 @@ final class DataPullCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-pull").put("set", set);
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "pulling " + set),
         json ->
             DatasetText.formatGenerationResult(

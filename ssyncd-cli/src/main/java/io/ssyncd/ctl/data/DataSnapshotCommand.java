@@ -31,7 +31,7 @@ final class DataSnapshotCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-snapshot").put("set", set);
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "taking a snapshot of " + set),
         json ->
             DatasetText.formatGenerationResult(

@@ -42,7 +42,7 @@ final class DataStartCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("data-start").put("set", set).put("force", force);
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "starting " + set),
         json ->
             DatasetText.formatGenerationResult(

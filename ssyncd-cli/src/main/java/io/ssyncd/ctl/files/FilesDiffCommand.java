@@ -44,7 +44,7 @@ final class FilesDiffCommand extends BaseCommand {
       description =
           "The member, or the number of a published version, to compare this host's files with"
               + " (default: the file set's current version).")
-  private Optional<String> of = Optional.empty();
+  private Optional<String> memberOrVersion = Optional.empty();
 
   @Option(
       names = "--reveal",
@@ -54,8 +54,8 @@ final class FilesDiffCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-diff").put("set", set).put("reveal", reveal);
-    of.ifPresent(other -> request.put("of", other));
-    return context.print(
+    memberOrVersion.ifPresent(other -> request.put("of", other));
+    return context.printResponse(
         context.sendWithProgress(request, "comparing"),
         json -> FilesDiffText.format(new FilesDiffResponse(json)));
   }

@@ -34,7 +34,7 @@ final class FilesDismissCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "dismissing " + set),
         json -> FileSetText.formatDismissResult(new FilesDismissResponse(json)));
   }

@@ -40,7 +40,7 @@ final class FilesHistoryCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("files-history").put("set", set);
     path.ifPresent(file -> request.put("path", file));
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "reading versions"),
         json -> FileSetText.formatHistory(new FilesHistoryResponse(json)));
   }

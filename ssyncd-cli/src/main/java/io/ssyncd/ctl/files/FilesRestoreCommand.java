@@ -62,18 +62,18 @@ final class FilesRestoreCommand extends BaseCommand {
           "--last-known restores the newest version of the file set that this host has stored, so"
               + " omit VERSION");
     }
-    String what = version.map(number -> "version " + number).orElse("the previous version");
+    String versionLabel = version.map(number -> "version " + number).orElse("the previous version");
     String question =
         lastKnown
             ? "Replace this host's files of " + set + " with the newest locally stored version?"
-            : "Replace the files of " + set + " on all members with " + what + "?";
+            : "Replace the files of " + set + " on all members with " + versionLabel + "?";
     if (!yes && !context.confirm(question, "Cancelled. Nothing was restored.")) {
       return 0;
     }
     ObjectNode request =
         CliContext.newRequest("files-restore").put("set", set).put("lastKnown", lastKnown);
     version.ifPresent(number -> request.put("number", number));
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "restoring " + set),
         json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }

@@ -48,7 +48,7 @@ final class FilesStatusCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-status").put("verify", verify);
     set.ifPresent(name -> request.put("set", name));
     DaemonResponse response = context.sendWithProgress(request, "comparing");
-    return context.print(
+    return context.printResponse(
         response, json -> FileSetText.formatStatus(new FilesStatusResponse(json), Instant.now()));
   }
 }

@@ -71,7 +71,7 @@ final class FilesWriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-write").put("set", set).put("note", note);
     request.put("dryRun", dryRun).put("force", force);
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
-    return context.print(
+    return context.printResponse(
         context.sendWithProgress(request, "publishing " + set),
         json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
   }

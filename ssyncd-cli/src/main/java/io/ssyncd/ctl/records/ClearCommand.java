@@ -57,33 +57,33 @@ public final class ClearCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.parse(scope, kind);
-    RecordKindLabels nouns = RecordKindLabels.of(kind);
-    String where = name.map(one -> nouns.scope() + " " + one).orElse(nouns.allScopesLabel());
-    String what = "the " + nouns.records() + " of " + where;
+    RecordKindLabels labels = RecordKindLabels.of(kind);
+    String scopeLabel = name.map(one -> labels.scope() + " " + one).orElse(labels.allScopesLabel());
+    String selection = "the " + labels.records() + " of " + scopeLabel;
     if (!yes
         && !context.confirm(
-            "Delete " + what + " on all members?", "Cancelled. No records were deleted.")) {
+            "Delete " + selection + " on all members?", "Cancelled. No records were deleted.")) {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("clear").put("kind", kind);
     name.ifPresent(n -> request.put("scope", n));
-    DaemonResponse response = context.sendRequestWithFile(request);
+    DaemonResponse response = context.sendRequest(request);
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else {
-      context.err().println("Cleared " + what + ".");
+      context.err().println("Cleared " + selection + ".");
       for (Map.Entry<String, Long> table :
-          new ClearResponse(response.result()).emptied().entrySet()) {
+          new ClearResponse(response.result()).removedCounts().entrySet()) {
         context
             .err()
             .println(
-                nouns.scope()
+                labels.scope()
                     + " "
                     + TerminalEscaper.escape(table.getKey())
                     + ": "
                     + table.getValue()
                     + " "
-                    + nouns.cleared());
+                    + labels.cleared());
       }
     }
     return response.exitCode();

@@ -54,7 +54,7 @@ public final class CountCommand extends BaseCommand {
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
     ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kind, name, plain);
-    DaemonResponse response = context.sendRequestWithFile(request, printer::printItem);
+    DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();
   }

@@ -31,12 +31,12 @@ final class EmptyResultNotice implements ItemPrinter {
    */
   static ItemPrinter wrapIfNeeded(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
-    RecordKindLabels nouns = RecordKindLabels.of(kind);
+    RecordKindLabels labels = RecordKindLabels.of(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();
     String emptyDescription =
         scope
-            .map(name -> "no records of " + nouns.scope() + " " + name)
-            .orElse("no " + nouns.records());
+            .map(name -> "no records of " + labels.scope() + " " + name)
+            .orElse("no " + labels.records());
     return map || context.isInteractive()
         ? new EmptyResultNotice(context, emptyDescription, out)
         : out;

@@ -69,34 +69,38 @@ public final class FindCommand extends BaseCommand {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match)));
       out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
-      out.append(WordWrapper.wrap("  ", "    ", formatAssignmentHistory(match, document.log())));
+      out.append(
+          WordWrapper.wrap(
+              "  ", "    ", formatAssignmentHistory(match, document.searchedLogRange())));
     }
-    if (document.more()) {
+    if (document.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }
 
   private static String formatAssignmentHistory(Match match, LogRange log) {
-    LogPosition since = match.since();
+    LogPosition since = match.assignedAt();
     if (!since.hasIndex()) {
-      return "assigned before log index " + log.from() + " (the oldest entry in the Raft log)";
+      return "assigned before log index "
+          + log.firstIndex()
+          + " (the oldest entry in the Raft log)";
     }
     String description =
-        "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.at());
-    if (!since.certain()) {
+        "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.time());
+    if (!since.isCertainlyFirstAssignment()) {
       description +=
           "; first assigned possibly before index "
-              + log.from()
+              + log.firstIndex()
               + " (the oldest entry in the Raft log)";
     }
-    LogPosition latest = match.latest();
+    LogPosition latest = match.lastUpdatedAt();
     return latest.hasIndex() && latest.index() == since.index()
         ? description
         : description
             + "; last updated at index "
             + latest.index()
             + ", "
-            + TimeText.formatTimestamp(latest.at());
+            + TimeText.formatTimestamp(latest.time());
   }
 }

@@ -62,34 +62,34 @@ public final class HistoryCommand extends BaseCommand {
     ObjectNode request =
         CliContext.newRequest("history").put("who", keyOrAddress).put("limit", limit);
     recordFilter.addToRequest(request);
-    DaemonResponse answer = context.sendLongRunning(request, "reading the Raft log");
-    context.warnIfSecretsSkipped(answer.result());
+    DaemonResponse response = context.sendLongRunning(request, "reading the Raft log");
+    context.warnIfSecretsSkipped(response.result());
     if (context.isJson()) {
-      context.printJson(answer.result());
-    } else if (answer.exitCode() == ExitCode.NOT_FOUND) {
+      context.printJson(response.result());
+    } else if (response.exitCode() == ExitCode.NOT_FOUND) {
       context
           .err()
           .println(
               "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
-                  + new SearchResponse(answer.result()).log().from()
+                  + new SearchResponse(response.result()).searchedLogRange().firstIndex()
                   + ".");
-    } else if (answer.exitCode() == ExitCode.OK) {
-      context.printUtf8(formatHistory(new SearchResponse(answer.result())));
+    } else if (response.exitCode() == ExitCode.OK) {
+      context.printUtf8(formatHistory(new SearchResponse(response.result())));
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 
   public static String formatHistory(SearchResponse document) {
     StringBuilder out = new StringBuilder();
-    LogRange log = document.log();
-    out.append("The Raft log covers index ").append(log.from());
-    out.append(" to ").append(log.to()).append(".\n");
+    LogRange log = document.searchedLogRange();
+    out.append("The Raft log covers index ").append(log.firstIndex());
+    out.append(" to ").append(log.lastIndex()).append(".\n");
     for (RecordHistory record : document.records()) {
       out.append('\n');
       out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record)));
-      if (record.older() > 0) {
+      if (record.omittedChangeCount() > 0) {
         out.append("  ")
-            .append(record.older())
+            .append(record.omittedChangeCount())
             .append(" older changes are omitted. Raise --limit to list them.\n");
       }
       for (RecordChangeView change : record.changes()) {
@@ -98,7 +98,7 @@ public final class HistoryCommand extends BaseCommand {
                 "  "
                     + ColumnText.alignRight(change.indexText(), 10)
                     + "  "
-                    + TimeText.formatTimestamp(change.at())
+                    + TimeText.formatTimestamp(change.changedAt())
                     + "  "
                     + ColumnText.alignLeft(change.op(), 8),
                 " ".repeat(44),
@@ -106,11 +106,11 @@ public final class HistoryCommand extends BaseCommand {
       }
       if (record.changes().isEmpty()) {
         out.append("  The record has not changed since the oldest entry in the Raft log.\n");
-      } else if (!record.held()) {
+      } else if (!record.stillExists()) {
         out.append("  The record no longer exists.\n");
       }
     }
-    if (document.more()) {
+    if (document.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();

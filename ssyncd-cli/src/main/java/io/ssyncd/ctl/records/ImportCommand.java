@@ -89,9 +89,9 @@ public final class ImportCommand extends BaseCommand {
       request.put("hz", hz);
     }
     try (ImportProgressPrinter text = new ImportProgressPrinter(context)) {
-      DaemonResponse answer = context.sendRequestWithFile(request, text);
-      text.printFinalReport(answer.result());
-      return answer.exitCode();
+      DaemonResponse response = context.sendRequest(request, text);
+      text.printFinalReport(response.result());
+      return response.exitCode();
     }
   }
 }

@@ -52,8 +52,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   }
 
   @Override
-  public void onRequestSent(ControlClient.StreamStopper how) {
-    stopSignal = how;
+  public void onRequestSent(ControlClient.StreamStopper streamStopper) {
+    stopSignal = streamStopper;
   }
 
   @Override
@@ -75,19 +75,19 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
    * import request was never sent.
    */
   void stopImportOnShutdown() {
-    ControlClient.StreamStopper asked = stopSignal;
-    if (asked == null) {
+    ControlClient.StreamStopper stopper = stopSignal;
+    if (stopper == null) {
       return;
     }
     try {
-      asked.stop();
+      stopper.stop();
       boolean unused = closedLatch.await(FINAL_REPORT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (IOException gone) {
       context
           .err()
           .println(
               "ssyncdctl: Lost the connection to the daemon ("
-                  + IoErrorText.of(gone)
+                  + IoErrorText.describe(gone)
                   + "). Showing its last progress report.");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -115,13 +115,13 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     return "%s: %d sessions, %d recent entries, %s, %d s"
         .formatted(
             report.connected() ? "connected" : "not connected",
-            count(report, "http"),
-            count(report, "recent"),
+            countRecordsOfKind(report, "http"),
+            countRecordsOfKind(report, "recent"),
             report.complete() ? "up to date" : "receiving existing records",
-            report.seconds());
+            report.elapsedSeconds());
   }
 
-  private static long count(ImportResponse report, String kind) {
+  private static long countRecordsOfKind(ImportResponse report, String kind) {
     long count = 0;
     for (CountItem scope : report.scopes()) {
       count += scope.kind().equals(kind) ? scope.count() : 0;
@@ -135,9 +135,9 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     lines.add(
         "legacy master %s: %s, %d s, %s"
             .formatted(
-                TerminalEscaper.escape(report.master()),
+                TerminalEscaper.escape(report.legacyMasterAddress()),
                 formatConnectionCount(report.connections()),
-                report.seconds(),
+                report.elapsedSeconds(),
                 report.complete() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
       KindCounts counts = report.countsFor(kind);
@@ -145,21 +145,24 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
-                  counts.frames(),
+                  counts.messageCount(),
                   counts.added(),
                   counts.updated(),
                   counts.unchanged(),
-                  counts.thinned(),
-                  counts.older(),
+                  counts.skippedRefreshes(),
+                  counts.outdatedMessages(),
                   counts.expired()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
-              .formatted(counts.removed(), counts.held(), counts.kept()));
-      for (Map.Entry<String, Long> reason : counts.refused().entrySet()) {
+              .formatted(
+                  counts.appliedDeletions(),
+                  counts.pendingDeletions(),
+                  counts.unappliedDeletions()));
+      for (Map.Entry<String, Long> reason : counts.refusedByReason().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
-    lines.add("ignored requests to clear all records: " + report.clearsIgnored());
+    lines.add("ignored requests to clear all records: " + report.ignoredClearRequests());
     for (CountItem scope : report.scopes()) {
       lines.add(
           "%s %s: %d"

@@ -3,7 +3,7 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.PurgeResponse;
-import io.ssyncd.cli.response.PurgeResponse.Erasure;
+import io.ssyncd.cli.response.PurgeResponse.ErasureProgress;
 import io.ssyncd.cli.response.ScopeCount;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.args.RecordFilterOptions;
@@ -98,9 +98,10 @@ public final class PurgeCommand extends BaseCommand {
         return 0;
       }
     }
-    DaemonResponse answer = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
-    context.warnIfSecretsSkipped(answer.result());
-    return context.print(answer, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
+    DaemonResponse response = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
+    context.warnIfSecretsSkipped(response.result());
+    return context.printResponse(
+        response, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
   }
 
   private ObjectNode buildRequest() {
@@ -127,19 +128,19 @@ public final class PurgeCommand extends BaseCommand {
     boolean dry = result.result().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(formatRecordCounts(result)).append('\n');
-    Erasure members = result.members();
-    appendNameList(out, members.done(), "Erased from disk on: ");
+    ErasureProgress members = result.erasureProgress();
+    appendNameList(out, members.finishedMembers(), "Erased from disk on: ");
     appendNameList(
         out,
-        members.pending(),
+        members.pendingMembers(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
     appendNameList(
         out,
-        members.unreachable(),
+        members.unreachableMembers(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
     appendNameList(
         out,
-        result.stays(),
+        result.unpurgedLocalTables(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }
@@ -158,13 +159,13 @@ public final class PurgeCommand extends BaseCommand {
     return sum + (sum == 1 ? " record" : " records") + recordFilter;
   }
 
-  private static void appendNameList(StringBuilder out, List<String> names, String what) {
+  private static void appendNameList(StringBuilder out, List<String> names, String label) {
     if (!names.isEmpty()) {
       StringBuilder list = new StringBuilder();
       for (String name : names) {
         list.append(list.isEmpty() ? "" : ", ").append(TerminalEscaper.escape(name));
       }
-      out.append(what).append(list).append('\n');
+      out.append(label).append(list).append('\n');
     }
   }
 }

@@ -68,13 +68,13 @@ public final class ShowCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.parse(scope, kindOrMode);
     if (kindOrMode.equals(RecordKindArgument.OrMode.MODE)) {
-      DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("mode"));
+      DaemonResponse response = context.sendRequest(CliContext.newRequest("mode"));
       if (context.isJson()) {
-        context.printVersionedJson(answer.result());
+        context.printVersionedJson(response.result());
       } else {
-        context.printLegacy(new ModeResponse(answer.result()).mode());
+        context.printLegacy(new ModeResponse(response.result()).mode());
       }
-      return answer.exitCode();
+      return response.exitCode();
     }
     ObjectNode request = CliContext.newRequest("show").put("kind", kindOrMode);
     if (reveal) {
@@ -86,8 +86,8 @@ public final class ShowCommand extends BaseCommand {
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
     ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kindOrMode, name, plain);
-    DaemonResponse answer = context.sendRequestWithFile(request, printer::printItem);
+    DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

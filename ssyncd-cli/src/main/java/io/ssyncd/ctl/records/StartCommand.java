@@ -34,24 +34,24 @@ public final class StartCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    DaemonResponse answer = sendStartRequest(context);
-    boolean first = new StartStopResponse(answer.result()).first();
+    DaemonResponse response = sendStartRequest(context);
+    boolean wasStopped = new StartStopResponse(response.result()).wasStoppedBefore();
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
+      context.printVersionedJson(response.result());
     } else {
-      boolean already = !first && !feed.isHttp();
+      boolean already = !wasStopped && !feed.isHttp();
       context.printLegacyOrPlain(
-          legacyOutput(first),
+          legacyOutput(wasStopped),
           (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 
-  private String legacyOutput(boolean first) {
+  private String legacyOutput(boolean wasStopped) {
     if (feed.isHttp()) {
-      return (first ? "starting http sync service\n" : "") + "http farm added";
+      return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
-    return first ? "" : feed.kind() + " sync service is already running";
+    return wasStopped ? "" : feed.kind() + " sync service is already running";
   }
 
   /**
@@ -60,7 +60,7 @@ public final class StartCommand extends BaseCommand {
    */
   private DaemonResponse sendStartRequest(CliContext context) throws ControlException {
     try {
-      return context.sendRequestWithFile(feed.buildRequest("start"));
+      return context.sendRequest(feed.buildRequest("start"));
     } catch (ControlException e) {
       if (feed.isHttp()
           && !context.isJson()

@@ -32,11 +32,11 @@ public final class StopCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    DaemonResponse answer = context.sendRequestWithFile(feed.buildRequest("stop"));
-    boolean none = new StartStopResponse(answer.result()).first();
+    DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
+    boolean wasStopped = new StartStopResponse(response.result()).wasStoppedBefore();
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
-    } else if (none) {
+      context.printVersionedJson(response.result());
+    } else if (wasStopped) {
       context.printLegacyOrPlain(
           feed.kind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
@@ -45,6 +45,6 @@ public final class StopCommand extends BaseCommand {
           feed.isHttp() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

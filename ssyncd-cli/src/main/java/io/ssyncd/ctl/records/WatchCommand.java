@@ -86,7 +86,7 @@ public final class WatchCommand extends BaseCommand {
     long[] seen = new long[1];
     try {
       return context
-          .sendRequestWithFile(
+          .sendRequest(
               request,
               item -> {
                 context.warnIfSecretsSkipped(item);
@@ -114,7 +114,7 @@ public final class WatchCommand extends BaseCommand {
 
   static String formatChange(RecordChangeView item) {
     String op = item.op();
-    String place =
+    String location =
         switch (op) {
           case "restored" -> "all records";
           case "clear" ->
@@ -125,6 +125,6 @@ public final class WatchCommand extends BaseCommand {
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";
     return TerminalEscaper.escape(
-        item.index() + " " + ColumnText.alignLeft(op, 8) + " " + place + value);
+        item.index() + " " + ColumnText.alignLeft(op, 8) + " " + location + value);
   }
 }

@@ -86,13 +86,13 @@ public final class WriteCommand extends BaseCommand {
     }
     ScopeArgument.parse(scope, kindOrAll).ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
-    DaemonResponse answer = context.sendLongRunning(request, "writing");
+    DaemonResponse response = context.sendLongRunning(request, "writing");
     if (context.isJson()) {
-      context.printJson(answer.result());
+      context.printJson(response.result());
     } else {
-      WriteReportPrinter.print(answer, kinds, context);
+      WriteReportPrinter.print(response, kinds, context);
     }
-    if (new WriteResponse(answer.result()).lastKnown() && !lastKnown) {
+    if (new WriteResponse(response.result()).usedLocalReplica() && !lastKnown) {
       context
           .err()
           .println(
@@ -100,6 +100,6 @@ public final class WriteCommand extends BaseCommand {
                   + " replica. To continue without the other member of the pair, restart this"
                   + " daemon with ssyncd -M.");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

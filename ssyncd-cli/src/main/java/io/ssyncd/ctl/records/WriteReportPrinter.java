@@ -30,10 +30,10 @@ final class WriteReportPrinter {
 
   private WriteReportPrinter() {}
 
-  static void print(DaemonResponse answer, ArrayNode kinds, CliContext context) {
-    WriteResponse report = new WriteResponse(answer.result());
+  static void print(DaemonResponse response, ArrayNode kinds, CliContext context) {
+    WriteResponse report = new WriteResponse(response.result());
     if (!report.dryRun() && !context.isInteractive()) {
-      legacyResultLines(report, kinds, answer.exitCode()).forEach(context::printLegacy);
+      legacyResultLines(report, kinds, response.exitCode()).forEach(context::printLegacy);
     }
     formatReport(report).forEach(context.err()::println);
   }
@@ -57,13 +57,14 @@ final class WriteReportPrinter {
     return written;
   }
 
-  private static String legacyResultLine(String kind, boolean good) {
+  private static String legacyResultLine(String kind, boolean succeeded) {
     return switch (kind) {
       case RecordKindArgument.HTTP ->
-          good ? "http session data written correclty" : "error writing http session data";
+          succeeded ? "http session data written correclty" : "error writing http session data";
       case RecordKindArgument.RECENT ->
-          "writing data" + (good ? "recent data written correclty" : "error writing recent data");
-      default -> good ? kind + " data written" : "error writing " + kind + " data";
+          "writing data"
+              + (succeeded ? "recent data written correclty" : "error writing recent data");
+      default -> succeeded ? kind + " data written" : "error writing " + kind + " data";
     };
   }
 
@@ -76,7 +77,7 @@ final class WriteReportPrinter {
     }
     for (ScopeReport scope : report.scopes()) {
       if (scope.kind().equals(kind)
-          && (scope.refused().orElse(0) > 0 || scope.mismatched().orElse(0) > 0)) {
+          && (scope.refused().orElse(0) > 0 || scope.failedVerification().orElse(0) > 0)) {
         return false;
       }
     }
@@ -121,7 +122,7 @@ final class WriteReportPrinter {
             report.dryRun() ? " (dry run: nothing was changed)" : "",
             report.index(),
             report.durationMs(),
-            report.lastKnown()
+            report.usedLocalReplica()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
                     + formatAge(report.stateAgeMs())
@@ -133,7 +134,7 @@ final class WriteReportPrinter {
               + TerminalEscaper.escape(scope.scope())
               + ": "
               + formatCounts(scope, report.dryRun()));
-      for (Map.Entry<String, Long> reason : scope.reasons().entrySet()) {
+      for (Map.Entry<String, Long> reason : scope.refusalCountsByReason().entrySet()) {
         boolean expired = reason.getKey().equals("expired");
         lines.add(
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
@@ -153,8 +154,8 @@ final class WriteReportPrinter {
         + countIfPositive(scope.unchanged(), "already present")
         + countIfPositive(scope.removed(), dryRun ? "to remove" : "removed")
         + countIfPositive(scope.refused(), "refused")
-        + countIfPositive(scope.mismatched(), "failed verification")
-        + countIfPositive(scope.extra(), "found only on this host");
+        + countIfPositive(scope.failedVerification(), "failed verification")
+        + countIfPositive(scope.localOnlyCount(), "found only on this host");
   }
 
   private static String countIfPositive(OptionalLong count, String label) {
@@ -163,9 +164,10 @@ final class WriteReportPrinter {
 
   /** Appends the sample changes of a dry run, followed by the number of changes not listed. */
   private static void appendPlannedChanges(ScopeReport scope, List<String> lines) {
-    List<String> planned = scope.planned();
+    List<String> planned = scope.plannedChanges();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
-    long all = scope.applied().orElse(0) + scope.removed().orElse(0) + scope.extra().orElse(0);
+    long all =
+        scope.applied().orElse(0) + scope.removed().orElse(0) + scope.localOnlyCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

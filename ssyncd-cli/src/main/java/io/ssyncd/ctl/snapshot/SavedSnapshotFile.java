@@ -43,7 +43,9 @@ final class SavedSnapshotFile {
           ExitCode.NO_PERMISSION, "no-permission", "Cannot read " + file + ": permission denied.");
     } catch (IOException e) {
       throw new ControlException(
-          ExitCode.NO_INPUT, "no-input", "Cannot read " + file + ": " + IoErrorText.of(e) + ".");
+          ExitCode.NO_INPUT,
+          "no-input",
+          "Cannot read " + file + ": " + IoErrorText.describe(e) + ".");
     }
   }
 
@@ -55,10 +57,10 @@ final class SavedSnapshotFile {
   static SavedTable verify(Path file, Consumer<SessionRecord> recordConsumer) throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
       SavedTableReader reader = new SavedTableReader(in);
-      List<SessionRecord> some = reader.next();
-      while (!some.isEmpty()) {
-        some.forEach(recordConsumer);
-        some = reader.next();
+      List<SessionRecord> batch = reader.next();
+      while (!batch.isEmpty()) {
+        batch.forEach(recordConsumer);
+        batch = reader.next();
       }
       return reader.header();
     }
@@ -69,12 +71,12 @@ final class SavedSnapshotFile {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && saved.hasKind(kind.word())) {
-        others.append(", ").append(saved.recordsOf(kind.word())).append(' ').append(kind.word());
+        others.append(", ").append(saved.recordCount(kind.word())).append(' ').append(kind.word());
       }
     }
-    return saved.recordsOf(RecordKindArgument.HTTP)
+    return saved.recordCount(RecordKindArgument.HTTP)
         + " HTTP sessions and "
-        + saved.recordsOf(RecordKindArgument.RECENT)
+        + saved.recordCount(RecordKindArgument.RECENT)
         + " recent entries"
         + others
         + " of cluster "

@@ -28,12 +28,12 @@ final class SnapshotAbandonCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("snapshot-abandon"));
+    DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
     if (context.isJson()) {
-      context.printVersionedJson(answer.result());
-    } else if (!new SnapshotResponse(answer.result()).abandoned()) {
+      context.printVersionedJson(response.result());
+    } else if (!new SnapshotResponse(response.result()).wasRestoreDiscarded()) {
       context.err().println("There is no unfinished restore to discard.");
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

@@ -65,20 +65,20 @@ final class SnapshotRestoreCommand extends BaseCommand {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
-    DaemonResponse answer =
+    DaemonResponse response =
         context.upload(request, file, "restoring " + saved.records() + " records");
     if (context.isJson()) {
-      context.printJson(answer.result());
+      context.printJson(response.result());
     } else {
-      SnapshotResponse restored = new SnapshotResponse(answer.result());
+      SnapshotResponse restored = new SnapshotResponse(response.result());
       context
           .err()
           .println(
               "restored "
                   + SavedSnapshotFile.describe(restored)
                   + "; records kept because they are newer than the file: "
-                  + restored.kept());
+                  + restored.newerRecordsKept());
     }
-    return answer.exitCode();
+    return response.exitCode();
   }
 }

@@ -70,7 +70,7 @@ final class SnapshotSaveCommand extends BaseCommand {
       temporaryFile =
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
-      DaemonResponse answer = downloadSnapshot(context, temporaryFile);
+      DaemonResponse response = downloadSnapshot(context, temporaryFile);
       SavedTable unused = SavedSnapshotFile.verify(temporaryFile, record -> {});
       Files.move(
           temporaryFile,
@@ -79,17 +79,17 @@ final class SnapshotSaveCommand extends BaseCommand {
           StandardCopyOption.REPLACE_EXISTING);
       fsyncDirectory(Objects.requireNonNull(target.getParent()));
       if (context.isJson()) {
-        context.printJson(answer.result());
+        context.printJson(response.result());
       } else {
         context
             .err()
             .println(
                 "saved "
-                    + SavedSnapshotFile.describe(new SnapshotResponse(answer.result()))
+                    + SavedSnapshotFile.describe(new SnapshotResponse(response.result()))
                     + " to "
                     + file);
       }
-      return answer.exitCode();
+      return response.exitCode();
     } catch (IOException e) {
       throw toControlException(e);
     } finally {
@@ -103,8 +103,8 @@ final class SnapshotSaveCommand extends BaseCommand {
         OutputStream out = Channels.newOutputStream(channel);
         TerminalProgressLine progress = context.startProgress("saving")) {
       IOException[] failed = new IOException[1];
-      DaemonResponse answer =
-          context.sendRequestWithFile(
+      DaemonResponse response =
+          context.sendRequest(
               CliContext.newRequest("snapshot-save"),
               item -> {
                 try {
@@ -120,7 +120,7 @@ final class SnapshotSaveCommand extends BaseCommand {
         throw failed[0];
       }
       channel.force(true);
-      return answer;
+      return response;
     }
   }
 
@@ -137,10 +137,10 @@ final class SnapshotSaveCommand extends BaseCommand {
           "no-permission",
           "Cannot create " + file + ": permission denied.");
     }
-    String why =
-        e instanceof NoSuchFileException ? "the directory does not exist" : IoErrorText.of(e);
+    String reason =
+        e instanceof NoSuchFileException ? "the directory does not exist" : IoErrorText.describe(e);
     return new ControlException(
-        ExitCode.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + why + ".");
+        ExitCode.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + reason + ".");
   }
 
   private static void deleteTemporaryFile(@Nullable Path temporaryFile) {

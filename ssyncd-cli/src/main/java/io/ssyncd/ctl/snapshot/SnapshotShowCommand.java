@@ -57,7 +57,7 @@ final class SnapshotShowCommand extends BaseCommand {
             record ->
                 counts.merge(
                     new Scope(record.key().kind(), record.key().scopeName()), 1L, Long::sum));
-    ObjectNode result = SavedSnapshotJson.of(saved);
+    ObjectNode result = SavedSnapshotJson.toJson(saved);
     ArrayNode scopes = result.putArray("scopes");
     counts.forEach(
         (scope, records) ->
@@ -66,7 +66,7 @@ final class SnapshotShowCommand extends BaseCommand {
                 .put("kind", scope.kind().word())
                 .put("scope", scope.name())
                 .put("records", records));
-    return context.print(
+    return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
         json -> SnapshotShowCommand.formatSummary(new SnapshotResponse(json)));
   }

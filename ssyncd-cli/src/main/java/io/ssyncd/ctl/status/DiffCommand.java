@@ -50,6 +50,6 @@ public final class DiffCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
     DaemonResponse response = context.sendLongRunning(request.put("limit", limit), "comparing");
-    return context.print(response, json -> DiffText.format(new DiffResponse(json)));
+    return context.printResponse(response, json -> DiffText.format(new DiffResponse(json)));
   }
 }

@@ -42,7 +42,8 @@ public final class DigestCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response =
         context.sendWithProgress(CliContext.newRequest("digest"), "comparing");
-    return context.print(response, json -> DigestCommand.formatReport(new DigestResponse(json)));
+    return context.printResponse(
+        response, json -> DigestCommand.formatReport(new DigestResponse(json)));
   }
 
   static String formatReport(DigestResponse report) {

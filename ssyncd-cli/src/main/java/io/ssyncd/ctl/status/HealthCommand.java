@@ -26,22 +26,25 @@ import picocli.CommandLine.Command;
       "unknown."
     })
 public final class HealthCommand extends BaseCommand {
-  private static final String[] WORDS = {"healthy", "degraded", "no-quorum"};
+  private static final String[] LABELS_BY_EXIT_CODE = {"healthy", "degraded", "no-quorum"};
 
   @Override
   protected int run(CliContext context) {
     try {
-      DaemonResponse answer = StatusCommand.fetchStatus(context);
-      String word = answer.exitCode() < WORDS.length ? WORDS[answer.exitCode()] : "unknown";
+      DaemonResponse response = StatusCommand.fetchStatus(context);
+      String word =
+          response.exitCode() < LABELS_BY_EXIT_CODE.length
+              ? LABELS_BY_EXIT_CODE[response.exitCode()]
+              : "unknown";
       if (context.isJson()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
-        health.set("warnings", new ClusterView(answer.result()).warningsJson());
+        health.set("warnings", new ClusterView(response.result()).warningsJson());
         context.printJson(health);
       } else {
         context.printLatin1(word + "\n");
       }
-      return answer.exitCode();
+      return response.exitCode();
     } catch (ControlException e) {
       int exit = StatusCommand.exitCodeFor(e);
       String word = exit == ExitCode.NOT_RUNNING ? "not-running" : "unknown";

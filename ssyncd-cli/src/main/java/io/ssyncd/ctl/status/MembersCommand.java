@@ -27,7 +27,8 @@ public final class MembersCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    DaemonResponse answer = context.sendRequestWithFile(CliContext.newRequest("members"));
-    return context.print(answer, json -> MembersText.of(new ClusterView(json).members()));
+    DaemonResponse response = context.sendRequest(CliContext.newRequest("members"));
+    return context.printResponse(
+        response, json -> MembersText.format(new ClusterView(json).members()));
   }
 }

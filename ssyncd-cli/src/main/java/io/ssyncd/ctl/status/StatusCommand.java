@@ -55,10 +55,11 @@ public final class StatusCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     try {
-      DaemonResponse answer = fetchStatus(context);
+      DaemonResponse response = fetchStatus(context);
       int rows = all ? Integer.MAX_VALUE : DEFAULT_MAX_ROWS;
       Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
-      return context.print(answer, status -> StatusText.of(answer, Instant.now(), rows, verbosity));
+      return context.printResponse(
+          response, status -> StatusText.format(response, Instant.now(), rows, verbosity));
     } catch (ControlException e) {
       return reportFailure(context, e);
     }
@@ -71,16 +72,16 @@ public final class StatusCommand extends BaseCommand {
   static DaemonResponse fetchStatus(CliContext context) throws ControlException {
     DaemonStartupWait starting = new DaemonStartupWait(STARTUP_QUORUM_WAIT);
     ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
-    DaemonResponse answer = context.sendRequestWithFile(request);
-    while (lacksQuorum(answer) && starting.pauseIfDaemonIsStarting()) {
-      answer = context.sendRequestWithFile(request);
+    DaemonResponse response = context.sendRequest(request);
+    while (lacksQuorum(response) && starting.pauseIfDaemonIsStarting()) {
+      response = context.sendRequest(request);
     }
-    return answer;
+    return response;
   }
 
-  private static boolean lacksQuorum(DaemonResponse answer) {
-    return answer.exitCode() == ExitCode.NO_QUORUM
-        && !new ClusterView(answer.result()).members().isEmpty();
+  private static boolean lacksQuorum(DaemonResponse response) {
+    return response.exitCode() == ExitCode.NO_QUORUM
+        && !new ClusterView(response.result()).members().isEmpty();
   }
 
   private static int reportFailure(CliContext context, ControlException e) {

@@ -66,7 +66,7 @@ public final class SupportCommand extends BaseCommand {
   /**
    * Matches log lines of release 1.0.0 that contain a record or a hook's output, because such lines
    * remain in the log after an upgrade. Later releases mark sensitive text with {@link
-   * Redaction#quote} instead.
+   * Redaction#markPrivate} instead.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
@@ -106,10 +106,10 @@ public final class SupportCommand extends BaseCommand {
     Path target = file == null ? Path.of("ssyncd-support-" + fileNameTimestamp() + ".zip") : file;
     ObjectNode result =
         JsonNodeFactory.instance.objectNode().put("version", 1).put("file", target.toString());
-    boolean begun = false;
+    boolean archiveCreated = false;
     try (SupportArchive archive = new SupportArchive(target);
         TerminalProgressLine progress = context.startProgress("collecting")) {
-      begun = true;
+      archiveCreated = true;
       progress.setDetail("configuration");
       archive.add("configuration.txt", this::collectConfiguration);
       progress.setDetail("status and metrics");
@@ -131,13 +131,13 @@ public final class SupportCommand extends BaseCommand {
       throw new ControlException(
           ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
     } catch (IOException e) {
-      String half = begun ? deleteIncompleteArchive(target) : "";
+      String cleanupNote = archiveCreated ? deleteIncompleteArchive(target) : "";
       throw new ControlException(
           ExitCode.CANNOT_CREATE,
           "cannot-create",
-          "Cannot create " + target + ": " + IoErrorText.of(e) + "." + half);
+          "Cannot create " + target + ": " + IoErrorText.describe(e) + "." + cleanupNote);
     }
-    return context.print(
+    return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
         json -> SupportCommand.formatResult(new SupportResult(json)));
   }
@@ -162,7 +162,7 @@ public final class SupportCommand extends BaseCommand {
   private static String formatResult(SupportResult result) {
     StringBuilder out = new StringBuilder(result.file() + "\n");
     result
-        .missing()
+        .failedEntries()
         .forEach(
             (part, reason) ->
                 out.append("Could not collect " + part + ": ")
@@ -198,7 +198,7 @@ public final class SupportCommand extends BaseCommand {
 
   private static String collectStatus(CliContext context) throws IOException {
     try {
-      ObjectNode status = context.sendRequestWithFile(CliContext.newRequest("status")).result();
+      ObjectNode status = context.sendRequest(CliContext.newRequest("status")).result();
       for (String examples : List.of("examples", "planned")) {
         status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
       }
@@ -222,7 +222,7 @@ public final class SupportCommand extends BaseCommand {
 
   private static String redact(String text) {
     return Arrays.stream(text.split("\n", -1))
-        .map(Redaction::withoutQuote)
+        .map(Redaction::stripPrivateText)
         .map(line -> SENSITIVE_LOG_TEXT_1_0.matcher(line).replaceFirst("$1(left out)"))
         .collect(Collectors.joining("\n"));
   }

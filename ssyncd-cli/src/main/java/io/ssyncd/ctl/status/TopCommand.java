@@ -63,14 +63,14 @@ public final class TopCommand extends BaseCommand {
   }
 
   private DaemonResponse fetchSample(CliContext context) throws ControlException {
-    return context.sendRequestWithFile(CliContext.newRequest("top"));
+    return context.sendRequest(CliContext.newRequest("top"));
   }
 
   private Integer printOnce(CliContext context) throws ControlException, InterruptedException {
     DaemonResponse before = fetchSample(context);
     Thread.sleep(interval.toMillis());
     DaemonResponse after = fetchSample(context);
-    ReplicationRates rates = ReplicationRates.between(sample(before), sample(after));
+    ReplicationRates rates = ReplicationRates.between(toTopResponse(before), toTopResponse(after));
     if (context.isJson()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
@@ -80,7 +80,7 @@ public final class TopCommand extends BaseCommand {
       node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {
-      context.printUtf8(TopText.of(sample(after), rates, UNLIMITED_LINES));
+      context.printUtf8(TopText.format(toTopResponse(after), rates, UNLIMITED_LINES));
     }
     return after.exitCode();
   }
@@ -95,8 +95,9 @@ public final class TopCommand extends BaseCommand {
     while (true) {
       Thread.sleep(interval.toMillis());
       DaemonResponse after = fetchSample(context);
-      ReplicationRates rates = ReplicationRates.between(sample(before), sample(after));
-      context.printUtf8(TopText.of(sample(after), rates, UNLIMITED_LINES) + "\n");
+      ReplicationRates rates =
+          ReplicationRates.between(toTopResponse(before), toTopResponse(after));
+      context.printUtf8(TopText.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
       context.flush();
       before = after;
     }
@@ -105,15 +106,16 @@ public final class TopCommand extends BaseCommand {
   private Integer runFullScreen(CliContext context) throws ControlException, InterruptedException {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
       DaemonResponse before = fetchSample(context);
-      ReplicationRates rates = ReplicationRates.between(sample(before), sample(before));
+      ReplicationRates rates =
+          ReplicationRates.between(toTopResponse(before), toTopResponse(before));
       while (true) {
         int lines = screen.heightInLines();
-        screen.draw(TopText.of(sample(before), rates, lines), lines);
+        screen.draw(TopText.format(toTopResponse(before), rates, lines), lines);
         if (screen.awaitQuitKey(interval.toMillis())) {
           return before.exitCode();
         }
         DaemonResponse after = fetchSample(context);
-        rates = ReplicationRates.between(sample(before), sample(after));
+        rates = ReplicationRates.between(toTopResponse(before), toTopResponse(after));
         before = after;
       }
     } catch (IOException e) {
@@ -126,7 +128,7 @@ public final class TopCommand extends BaseCommand {
     }
   }
 
-  private static TopResponse sample(DaemonResponse answer) {
-    return new TopResponse(answer.result());
+  private static TopResponse toTopResponse(DaemonResponse response) {
+    return new TopResponse(response.result());
   }
 }

@@ -57,9 +57,9 @@ public final class ColumnText {
 
   /** Formats a number as precisely as the given width allows, using suffixes such as K and M. */
   public static String formatNumber(long number, int width) {
-    String whole = Long.toString(number);
-    if (whole.length() <= width || number < 0) {
-      return whole;
+    String fullDigits = Long.toString(number);
+    if (fullDigits.length() <= width || number < 0) {
+      return fullDigits;
     }
     double value = number;
     for (int unit = 0; unit < UNITS.length(); unit++) {
@@ -73,7 +73,7 @@ public final class ColumnText {
         }
       }
     }
-    return whole;
+    return fullDigits;
   }
 
   /** Returns the number of terminal columns that text without control characters occupies. */

@@ -20,10 +20,10 @@ public record Terminal(boolean in, boolean out, boolean err, boolean supportsCur
 
   /** Returns the terminal capabilities of this process. */
   public static Terminal current() {
-    return of(System.getProperty(PROPERTY, ""), System.getenv());
+    return parse(System.getProperty(PROPERTY, ""), System.getenv());
   }
 
-  static Terminal of(String streams, Map<String, String> environment) {
+  static Terminal parse(String streams, Map<String, String> environment) {
     String term = environment.getOrDefault("TERM", "dumb");
     return new Terminal(
         streams.contains("0"),

@@ -15,17 +15,19 @@ public final class WordWrapper {
   public static String wrap(String firstPrefix, String continuationPrefix, String text) {
     StringBuilder out = new StringBuilder();
     StringBuilder line = new StringBuilder(firstPrefix);
-    boolean begun = false;
+    boolean lineHasWords = false;
     for (String word : TerminalEscaper.escape(text).strip().split(" +")) {
-      int room =
-          ColumnText.MAX_LINE_WIDTH - ColumnText.displayWidth(line.toString()) - (begun ? 1 : 0);
-      if (begun && ColumnText.displayWidth(word) > room) {
+      int remainingWidth =
+          ColumnText.MAX_LINE_WIDTH
+              - ColumnText.displayWidth(line.toString())
+              - (lineHasWords ? 1 : 0);
+      if (lineHasWords && ColumnText.displayWidth(word) > remainingWidth) {
         newLine(out, line, continuationPrefix);
-        begun = false;
+        lineHasWords = false;
       }
-      line.append(begun ? " " : "");
+      line.append(lineHasWords ? " " : "");
       word.codePoints().forEach(codePoint -> append(codePoint, out, line, continuationPrefix));
-      begun = true;
+      lineHasWords = true;
     }
     return out.append(line.toString().stripTrailing()).append('\n').toString();
   }

@@ -21,7 +21,7 @@ public final class DatasetText {
   /** Formats the output of {@code ssyncdctl data status}. */
   public static String formatStatus(DataStatusResponse status) {
     List<String> sets = new ArrayList<>();
-    status.sets().forEach(set -> sets.add(formatDataset(set)));
+    status.datasets().forEach(set -> sets.add(formatDataset(set)));
     return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
@@ -31,10 +31,10 @@ public final class DatasetText {
       out.append(
           WordWrapper.wrap(
               "", "  ", formatLiveMember(set) + formatNewestSnapshot(set.generations())));
-      if (!set.origin().isEmpty()) {
-        out.append(WordWrapper.wrap("  ", "  ", set.origin()));
+      if (!set.originDescription().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", set.originDescription()));
       }
-      if (!set.copies().isEmpty()) {
+      if (!set.replicas().isEmpty()) {
         out.append('\n').append(replicaTable(set));
       }
     } else {
@@ -46,7 +46,7 @@ public final class DatasetText {
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + set.name()));
     }
-    for (String name : set.failing()) {
+    for (String name : set.failingMembers()) {
       out.append(
           WordWrapper.wrap(
               "! ",
@@ -66,7 +66,9 @@ public final class DatasetText {
     if (!set.isStarted()) {
       return name + ": NOT STARTED";
     }
-    return name + (set.serving() ? ": live on " : ": NOT LIVE, was last live on ") + set.live();
+    return name
+        + (set.isLiveOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
+        + set.liveMember();
   }
 
   private static String formatNewestSnapshot(List<Generation> generations) {
@@ -74,7 +76,10 @@ public final class DatasetText {
       return "";
     }
     Generation last = generations.get(generations.size() - 1);
-    return ", newest snapshot " + last.name() + " taken at " + TimeText.formatTimestamp(last.at());
+    return ", newest snapshot "
+        + last.name()
+        + " taken at "
+        + TimeText.formatTimestamp(last.takenAt());
   }
 
   private static TextGrid replicaTable(Dataset set) {
@@ -86,7 +91,7 @@ public final class DatasetText {
             TextGrid.leftColumn("GENERATION", 20),
             TextGrid.rightColumn("AGE", 11),
             TextGrid.rightColumn("BYTES BEHIND", 13));
-    for (DatasetReplica copy : set.copies()) {
+    for (DatasetReplica copy : set.replicas()) {
       grid.addRow(
           copy.member(),
           copy.reachable() ? "yes" : "NO",
@@ -108,7 +113,7 @@ public final class DatasetText {
   static String formatSummary(Dataset set) {
     StringBuilder out = new StringBuilder(formatLiveMember(set));
     if (set.isStarted()) {
-      for (DatasetReplica copy : set.copies()) {
+      for (DatasetReplica copy : set.replicas()) {
         String state = copy.state();
         out.append("; ")
             .append(copy.member())
@@ -125,16 +130,17 @@ public final class DatasetText {
 
   /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
   public static String formatGenerationResult(DataActionResponse result, String words) {
-    return WordWrapper.wrap("", "  ", result.set() + ": " + words + " " + result.generation());
+    return WordWrapper.wrap(
+        "", "  ", result.datasetName() + ": " + words + " " + result.generation());
   }
 
   /** Formats the output of {@code ssyncdctl data drop}. */
   public static String formatDropResult(DataActionResponse result) {
-    String did = result.dryRun() ? "would destroy " : "destroyed ";
+    String actionLabel = result.dryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
     result
-        .dropped()
-        .forEach(place -> out.append(did).append(TerminalEscaper.escape(place)).append('\n'));
+        .droppedNames()
+        .forEach(name -> out.append(actionLabel).append(TerminalEscaper.escape(name)).append('\n'));
     return out.toString();
   }
 }

@@ -19,7 +19,7 @@ public final class DiffText {
     appendLine(
         out,
         "Comparison at log index %d of %s and %s: %s",
-        diff.index(),
+        diff.logIndex(),
         first,
         second,
         diff.result());
@@ -35,7 +35,7 @@ public final class DiffText {
           scope.secondCount(),
           scope.result());
     }
-    for (String rest : diff.rest()) {
+    for (String rest : diff.otherDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.records()) {
@@ -46,7 +46,7 @@ public final class DiffText {
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
-    if (diff.more()) {
+    if (diff.hasMoreRecords()) {
       appendLine(out, "");
       appendLine(out, "More records differ. Raise --limit to list them.");
     }
@@ -58,7 +58,7 @@ public final class DiffText {
     if (!record.hasKey()) {
       return scope + record.address();
     }
-    String name = record.hasName() ? ", session " + record.name() : "";
+    String name = record.hasKeyAlias() ? ", session " + record.keyAlias() : "";
     return scope
         + (record.hasListener()
             ? TerminalEscaper.escape(SessionLocationText.describe(record)) + name + ", "
@@ -74,11 +74,11 @@ public final class DiffText {
     if (record.hasText()) {
       return TerminalEscaper.escape(record.text());
     }
-    if (record.hasStampsMs()) {
+    if (record.hasPacketTimestamps()) {
       return "ttl "
           + record.ttl()
           + ", "
-          + record.stampsMs().size()
+          + record.packetTimestampsMs().size()
           + " hits, last seen "
           + Instant.ofEpochMilli(record.lastSeenMs());
     }

@@ -117,7 +117,7 @@ public final class FeedsText {
           !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
           !hasSource ? "" : ingestState(row.source()),
           !hasSource ? "" : row.sink().state(),
-          hasSource ? MembersText.numberOrDash(row.source().events()) : "",
+          hasSource ? MembersText.numberOrDash(row.source().eventCount()) : "",
           hasSource ? TimeText.formatAgo(row.sink().lastWrite(), now) : "");
     }
     return grid;
@@ -127,7 +127,7 @@ public final class FeedsText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean coversAll(ScopeView source) {
+  static boolean coversAllTablesOrMaps(ScopeView source) {
     return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
   }
 
@@ -137,7 +137,7 @@ public final class FeedsText {
    */
   static String label(ScopeView source) {
     String kind = source.kind();
-    return coversAll(source)
+    return coversAllTablesOrMaps(source)
         ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
         : ReplicationRates.kindAndScopeLabel(source);
   }
@@ -150,11 +150,11 @@ public final class FeedsText {
   }
 
   private List<Row> buildRows() {
-    Map<String, Long> held = new TreeMap<>();
+    Map<String, Long> unlistedCounts = new TreeMap<>();
     Map<String, Map<String, Long>> sessions = status.recordCounts();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
       for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
-        held.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
+        unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
       }
     }
     List<Row> rows = new ArrayList<>();
@@ -163,10 +163,10 @@ public final class FeedsText {
       SourceView source = sources.get(i);
       String kind = source.kind();
       String name = ReplicationRates.kindAndScopeLabel(source);
-      Long records = held.remove(name);
+      Long records = unlistedCounts.remove(name);
       // One status entry can stand for all xt_recent tables or all nftables maps. Its row then
       // shows their total record count.
-      boolean all = coversAll(source);
+      boolean all = coversAllTablesOrMaps(source);
       rows.add(
           new Row(
               label(source),
@@ -174,7 +174,7 @@ public final class FeedsText {
               source,
               status.sinkAt(i)));
     }
-    held.forEach(
+    unlistedCounts.forEach(
         (name, records) -> rows.add(new Row(name, records, SourceView.absent(), Sink.absent())));
     return rows;
   }
@@ -189,14 +189,14 @@ public final class FeedsText {
 
   private void appendUnreplicatedSessionNotes() {
     for (SourceView source : status.sources()) {
-      if (source.notAdopted() > 0) {
+      if (source.unreplicatedPreexistingSessions() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.kindAndScopeLabel(source)
                     + ": "
-                    + source.notAdopted()
+                    + source.unreplicatedPreexistingSessions()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -227,7 +227,7 @@ public final class FeedsText {
               MembersText.numberOrDash(report.unchanged()),
               MembersText.numberOrDash(report.removed()),
               MembersText.numberOrDash(report.refused()),
-              MembersText.numberOrDash(report.mismatched()));
+              MembersText.numberOrDash(report.failedVerification()));
         }
       }
     }

@@ -23,25 +23,25 @@ public final class FileSetText {
   /** Formats the output of {@code ssyncdctl files status}. */
   public static String formatStatus(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
-    for (FileSetStatus set : status.sets()) {
+    for (FileSetStatus set : status.fileSets()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(WordWrapper.wrap("", "  ", headline(set)));
-      if (set.hasComing()) {
-        FileSetVersionView coming = set.coming();
+      if (set.hasPendingVersion()) {
+        FileSetVersionView pending = set.pendingVersion();
         out.append(
             WordWrapper.wrap(
                 "  in progress: ",
                 "  ",
                 "version "
-                    + formatVersion(coming)
-                    + (isLive(coming) ? ", reloading" : ", being checked")));
+                    + formatVersion(pending)
+                    + (isLive(pending) ? ", reloading" : ", being checked")));
       }
       out.append('\n').append(memberTable(set, now));
       for (MemberFiles member : set.members()) {
-        if (!member.text().isEmpty()) {
+        if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateName(member.name()) + ": ", "  ", member.text()));
+                  "! " + ColumnText.abbreviateName(member.name()) + ": ", "  ", member.problem()));
         }
       }
     }
@@ -54,15 +54,15 @@ public final class FileSetText {
 
   private static String headline(FileSetStatus set) {
     String name = set.name() + ", " + set.path() + ": ";
-    if (!set.hasCurrent()) {
+    if (!set.hasCurrentVersion()) {
       return name
           + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
           + set.name();
     }
     return name
-        + (set.equal() ? "all equal" : "NOT EQUAL")
+        + (set.isEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
         + ", version "
-        + formatVersion(set.current());
+        + formatVersion(set.currentVersion());
   }
 
   private static String formatVersion(FileSetVersionView version) {
@@ -71,7 +71,7 @@ public final class FileSetText {
         + " from "
         + version.author()
         + " at "
-        + TimeText.formatTimestamp(version.at())
+        + TimeText.formatTimestamp(version.publishedAt())
         + (note.isEmpty() ? "" : " (" + note + ")");
   }
 
@@ -87,19 +87,19 @@ public final class FileSetText {
       boolean reachable = member.reachable();
       grid.addRow(
           member.name(),
-          !reachable ? "unknown" : member.equal() ? "yes" : "NO",
-          member.number() == 0 ? "-" : Long.toString(member.number()),
+          !reachable ? "unknown" : member.matchesCurrentVersion() ? "yes" : "NO",
+          member.versionNumber() == 0 ? "-" : Long.toString(member.versionNumber()),
           member.digest().replaceFirst("^(.{12}).*", "$1"),
-          TimeText.formatAgo(member.readAt(), now));
+          TimeText.formatAgo(member.lastScannedAt(), now));
     }
     return grid;
   }
 
   /** Formats the result of {@code ssyncdctl files write} or {@code files restore}. */
   public static String formatPublishResult(FilesPublishResponse result) {
-    String version = "version " + result.number() + " of " + result.set();
-    String why = result.why();
-    String because = why.isEmpty() ? "" : ": " + why.replaceFirst("\\.$", "");
+    String version = "version " + result.versionNumber() + " of " + result.fileSetName();
+    String reason = result.failureReason();
+    String because = reason.isEmpty() ? "" : ": " + reason.replaceFirst("\\.$", "");
     return WordWrapper.wrap(
         "",
         "  ",
@@ -113,7 +113,7 @@ public final class FileSetText {
           case "back" ->
               "ROLLED BACK"
                   + because
-                  + (result.base() == 0
+                  + (result.previousVersionNumber() == 0
                       ? ". No earlier version exists, so the new files stay in place. Each other"
                           + " member has saved its previous files in .ssyncd/aside."
                       : ". The members return to the previous version; check with ssyncdctl files"
@@ -126,7 +126,7 @@ public final class FileSetText {
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
     for (Dismissal member : result.members()) {
-      int count = member.copies();
+      int count = member.conflictCopyCount();
       String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
           WordWrapper.wrap(
@@ -139,31 +139,32 @@ public final class FileSetText {
                       + " the oldest copies"));
     }
     return out.isEmpty()
-        ? WordWrapper.wrap("", "  ", "No member reports conflict copies of " + result.set() + ".")
+        ? WordWrapper.wrap(
+            "", "  ", "No member reports conflict copies of " + result.fileSetName() + ".")
         : out.toString();
   }
 
   /** Formats the output of {@code ssyncdctl files history}. */
   public static String formatHistory(FilesHistoryResponse history) {
-    long current = history.current();
+    long current = history.currentVersionNumber();
     StringBuilder out = new StringBuilder();
     int rows = 0;
     for (FileSetVersionView version : history.versions()) {
       if (rows++ < MAX_ROWS) {
         String note = version.note();
-        String why = version.why();
+        String reason = version.failureReason();
         out.append(
             WordWrapper.wrap(
                 ColumnText.alignRight(version.numberText(), 10)
                     + "  "
-                    + TimeText.formatTimestamp(version.at())
+                    + TimeText.formatTimestamp(version.publishedAt())
                     + "  "
                     + ColumnText.alignLeft(version.author(), 12)
                     + " ",
                 " ".repeat(14),
                 formatOutcome(version, current)
                     + (note.isEmpty() ? "" : "; " + note)
-                    + (why.isEmpty() ? "" : ": " + why)));
+                    + (reason.isEmpty() ? "" : ": " + reason)));
       }
     }
     if (rows > MAX_ROWS) {
@@ -182,7 +183,7 @@ public final class FileSetText {
       case "staged" -> "being checked";
       case "live" -> "being reloaded";
       case "back" -> "rolled back";
-      case "dropped" -> version.why().isEmpty() ? "dry run" : "refused";
+      case "dropped" -> version.failureReason().isEmpty() ? "dry run" : "refused";
       default -> "was live";
     };
   }

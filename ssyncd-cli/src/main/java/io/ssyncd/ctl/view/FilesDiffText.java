@@ -15,7 +15,7 @@ public final class FilesDiffText {
   private FilesDiffText() {}
 
   public static String format(FilesDiffResponse diff) {
-    if (!diff.hasWithheld()) {
+    if (!diff.hasUnreplicatedFiles()) {
       return formatFiles(diff);
     }
     String withheld =
@@ -23,23 +23,23 @@ public final class FilesDiffText {
             "",
             "  ",
             "These files were not compared, because this host cannot replicate them: "
-                + diff.withheld());
+                + diff.unreplicatedFilesText());
     return diff.files().isEmpty() ? withheld : formatFiles(diff) + "\n" + withheld;
   }
 
   private static String formatFiles(FilesDiffResponse diff) {
-    String against = diff.against();
+    String baseline = diff.comparedWith();
     if (diff.files().isEmpty()) {
       return "No differences"
-          + (against.isEmpty() ? "" : " from " + formatComparisonTarget(against))
+          + (baseline.isEmpty() ? "" : " from " + formatComparisonTarget(baseline))
           + ".\n";
     }
     StringBuilder out = new StringBuilder();
     out.append("- ")
         .append(
-            against.isEmpty()
+            baseline.isEmpty()
                 ? "(no version has been published)"
-                : formatComparisonTarget(against));
+                : formatComparisonTarget(baseline));
     out.append("\n+ this host\n");
     for (FileDiff file : diff.files()) {
       out.append('\n').append(WordWrapper.wrap("", "  ", headline(file)));
@@ -48,26 +48,26 @@ public final class FilesDiffText {
         out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');
       }
     }
-    if (diff.more() > 0) {
-      out.append("\nand ").append(diff.more()).append(" more files\n");
+    if (diff.omittedFileCount() > 0) {
+      out.append("\nand ").append(diff.omittedFileCount()).append(" more files\n");
     }
     return out.toString();
   }
 
-  private static String formatComparisonTarget(String against) {
-    return against.matches("\\d+") ? "version " + against : TerminalEscaper.escape(against);
+  private static String formatComparisonTarget(String baseline) {
+    return baseline.matches("\\d+") ? "version " + baseline : TerminalEscaper.escape(baseline);
   }
 
   private static String headline(FileDiff file) {
     List<String> changes = new ArrayList<>();
-    for (String field : file.what()) {
+    for (String field : file.changedAttributes()) {
       changes.add(
           field.equals("content")
               ? field
-              : field + " " + file.before(field) + " -> " + file.after(field));
+              : field + " " + file.oldValue(field) + " -> " + file.newValue(field));
     }
     String hidden =
-        switch (file.hidden()) {
+        switch (file.contentHiddenReason()) {
           case "" -> "";
           case "private" -> "; private file, content hidden (use --reveal as root)";
           case "binary" -> "; binary file";

@@ -14,7 +14,7 @@ public final class MembersText {
    * Returns a table with each member's role, state, reachability, log position, clock offset and
    * address.
    */
-  public static String of(List<MemberView> members) {
+  public static String format(List<MemberView> members) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftColumn("MEMBER", 12),

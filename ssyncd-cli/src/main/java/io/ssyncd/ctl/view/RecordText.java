@@ -25,7 +25,7 @@ public final class RecordText {
   static String describeKey(RecordView record) {
     return record.hasVisibleKey()
         ? "key " + TerminalEscaper.decodeBytes(record.key())
-        : "session " + record.name() + " (secret key hidden)";
+        : "session " + record.keyAlias() + " (secret key hidden)";
   }
 
   /**
@@ -39,8 +39,8 @@ public final class RecordText {
           + ", last used "
           + TimeText.formatTimestamp(record.lastAccessMs());
     }
-    if (record.hasStampsMs()) {
-      List<Long> stamps = record.stampsMs();
+    if (record.hasPacketTimestamps()) {
+      List<Long> stamps = record.packetTimestampsMs();
       return stamps.size()
           + (stamps.size() == 1 ? " packet" : " packets")
           + ", from "

@@ -21,13 +21,15 @@ import java.util.Map;
 public record ReplicationRates(
     Duration interval, double entries, double changes, Map<String, Double> events) {
   public static ReplicationRates between(TopResponse before, TopResponse after) {
-    Duration interval = Duration.between(Instant.parse(before.at()), Instant.parse(after.at()));
+    Duration interval = Duration.between(Instant.parse(before.time()), Instant.parse(after.time()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
-    before.feeds().forEach(feed -> earlier.put(kindAndScopeLabel(feed), feed.events().orElse(0)));
+    before
+        .feeds()
+        .forEach(feed -> earlier.put(kindAndScopeLabel(feed), feed.eventCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
     for (SourceView feed : after.feeds()) {
-      long now = feed.events().orElse(0);
+      long now = feed.eventCount().orElse(0);
       events.put(
           kindAndScopeLabel(feed),
           rate(earlier.getOrDefault(kindAndScopeLabel(feed), now), now, seconds));

@@ -3,7 +3,7 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
-import io.ssyncd.cli.response.MemberView.Subject;
+import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnText;
@@ -26,9 +26,9 @@ final class StatusHeadline {
 
   private StatusHeadline() {}
 
-  static String of(DaemonResponse answer) {
-    StatusResponse status = new StatusResponse(answer.result());
-    return switch (answer.exitCode()) {
+  static String format(DaemonResponse response) {
+    StatusResponse status = new StatusResponse(response.result());
+    return switch (response.exitCode()) {
       case ExitCode.OK -> "HEALTHY: " + describeHealthy(status);
       case ExitCode.NO_QUORUM -> "NO QUORUM: " + describeNoQuorum(status);
       default -> "DEGRADED: " + describeDegraded(status);
@@ -69,15 +69,15 @@ final class StatusHeadline {
     List<String> ready = new ArrayList<>();
     for (MemberView member : status.members()) {
       String name = ColumnText.abbreviateName(member.name());
-      boolean leads = status.isLeader(member);
-      Optional<Subject> problem = ReadinessSummary.worstProblem(member);
+      boolean isLeader = status.isLeader(member);
+      Optional<ComponentReadiness> problem = ReadinessSummary.worstProblem(member);
       if (!member.reachable()) {
         faults.add(name + " is unreachable.");
       } else if (ReadinessSummary.isInMaintenance(member)) {
         faults.add(name + " is in maintenance mode.");
       } else if (problem.isPresent()) {
-        faults.add(describeFault(name, leads, member.witness(), problem.get()));
-      } else if (!leads && ReadinessSummary.label(member).equals("ready")) {
+        faults.add(describeFault(name, isLeader, member.witness(), problem.get()));
+      } else if (!isLeader && ReadinessSummary.label(member).equals("ready")) {
         ready.add(name);
       }
     }
@@ -95,12 +95,12 @@ final class StatusHeadline {
   }
 
   private static String describeFault(
-      String name, boolean leads, boolean witness, Subject problem) {
-    String subject = problem.subject();
+      String name, boolean isLeader, boolean witness, ComponentReadiness problem) {
+    String subject = problem.componentName();
     if (witness || subject.equals(MemberReadiness.CLUSTER)) {
       return name + " reports a fault.";
     }
-    if (!leads) {
+    if (!isLeader) {
       return "A failover to " + name + " would " + ReadinessSummary.describeImpact(problem) + ".";
     }
     return "The leader "

@@ -48,11 +48,12 @@ public final class StatusText {
    *
    * @param maxRows the maximum number of rows in a table
    */
-  public static String of(DaemonResponse answer, Instant now, int maxRows, Verbosity verbosity) {
+  public static String format(
+      DaemonResponse response, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
-    StatusResponse status = new StatusResponse(answer.result());
+    StatusResponse status = new StatusResponse(response.result());
     StatusText text = new StatusText(status, now, maxRows);
-    text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.of(answer))).append('\n');
+    text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.format(response))).append('\n');
     text.appendSummary();
     if (verbose) {
       text.appendInternals();
@@ -66,12 +67,12 @@ public final class StatusText {
     text.out.append(FeedsText.format(status, now, maxRows, verbosity));
     text.appendStandbySync(verbose);
     text.appendFailoverCosts();
-    text.out.append(WarningsText.of(status.warnings()));
+    text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
   }
 
   private void appendSummary() {
-    appendLabeledLine("Member  ", ColumnText.abbreviate(status.node(), 24) + " (this host)");
+    appendLabeledLine("Member  ", ColumnText.abbreviate(status.memberName(), 24) + " (this host)");
     appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
@@ -81,7 +82,7 @@ public final class StatusText {
           "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
     }
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
-    if (!status.awaited().isEmpty()) {
+    if (!status.membersAwaitingUpgrade().isEmpty()) {
       appendLabeledLine(
           "Upgrade ", StatusSummary.describeUpgrade(status, ColumnText::abbreviateName));
     }
@@ -100,11 +101,11 @@ public final class StatusText {
             + ", applied index "
             + status.appliedIndex());
     Keepalived keepalived = status.keepalived();
-    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+    for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
-    if (keepalived.hasTrack()) {
-      appendLabeledLine("Track   ", keepalived.track() + ": " + keepalived.trackWhy());
+    if (keepalived.hasTrackValue()) {
+      appendLabeledLine("Track   ", keepalived.trackValue() + ": " + keepalived.trackValueReason());
     }
   }
 
@@ -131,7 +132,7 @@ public final class StatusText {
    * monitor a VIP.
    */
   private void appendVipHolder(Keepalived keepalived) {
-    String local = keepalived.vip();
+    String local = keepalived.vipLocation();
     List<String> holders = new ArrayList<>();
     for (MemberView member : status.members()) {
       boolean holds =
@@ -160,10 +161,10 @@ public final class StatusText {
    * strict}, ssyncd deliberately keeps standbys in FAULT, which is not reported as an error.
    */
   private static String describeKeepalivedFault(Keepalived keepalived) {
-    if (keepalived.track() <= TRACK_FAULT) {
-      return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy();
+    if (keepalived.trackValue() <= TRACK_FAULT) {
+      return "; ssyncd keeps the VIP off this host: " + keepalived.trackValueReason();
     }
-    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
+    for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       if (each.getValue().equals("FAULT")) {
         return "; keepalived on this host reports FAULT for " + each.getKey();
       }
@@ -172,7 +173,7 @@ public final class StatusText {
   }
 
   private boolean isSelf(MemberView member) {
-    return member.name().equals(status.node());
+    return member.name().equals(status.memberName());
   }
 
   private void appendMemberTable() {

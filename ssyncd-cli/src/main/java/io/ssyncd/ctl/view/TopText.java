@@ -42,7 +42,7 @@ public final class TopText {
    *
    * @param lines the maximum number of lines; a limit below 20 may be exceeded
    */
-  public static String of(TopResponse top, ReplicationRates rates, int lines) {
+  public static String format(TopResponse top, ReplicationRates rates, int lines) {
     TopText text = new TopText(top, rates);
     text.appendHeader();
     text.appendMemberTable();
@@ -51,8 +51,8 @@ public final class TopText {
     List<Row> feeds = text.feedsSortedByRecordCount();
     int backends = top.backends().size();
     int half = Math.max(MIN_ROWS, left / 2 - 2);
-    int ofFeeds = Math.min(feeds.size(), Math.max(half, left - backends - 4));
-    text.appendFeedTable(feeds, ofFeeds);
+    int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
+    text.appendFeedTable(feeds, feedRows);
     text.appendBackendTable(
         Math.max(MIN_ROWS, lines - text.usedLineCount() - (int) failovers.lines().count() - 4));
     text.out.append(failovers);
@@ -70,9 +70,9 @@ public final class TopText {
   private void appendHeader() {
     appendLine(
         "ssyncd "
-            + ColumnText.abbreviate(top.node(), 20)
+            + ColumnText.abbreviate(top.memberName(), 20)
             + "  "
-            + TimeText.formatTimestamp(top.at())
+            + TimeText.formatTimestamp(top.time())
             + "  "
             + top.state()
             + ", term "
@@ -139,7 +139,11 @@ public final class TopText {
       all.add(new Row(scope, scope.records(), feed == null ? SourceView.absent() : feed));
     }
     for (SourceView feed : feeds.values()) {
-      all.add(new Row(feed, FeedsText.coversAll(feed) ? totalRecordsOfKind(feed.kind()) : 0, feed));
+      all.add(
+          new Row(
+              feed,
+              FeedsText.coversAllTablesOrMaps(feed) ? totalRecordsOfKind(feed.kind()) : 0,
+              feed));
     }
     all.sort(
         Comparator.comparing((Row row) -> -row.records())
@@ -174,13 +178,13 @@ public final class TopText {
             TextGrid.rightColumn("EVENTS/S", 12));
     for (Row row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
       SourceView feed = row.source();
-      boolean fed = feed.hasConnected();
+      boolean hasSourceStatus = feed.hasConnected();
       grid.addRow(
           FeedsText.label(row.scope()),
           row.records(),
-          !fed ? "" : feed.connected() ? "up" : "DOWN",
-          !fed ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
-          fed
+          !hasSourceStatus ? "" : feed.connected() ? "up" : "DOWN",
+          !hasSourceStatus ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
+          hasSourceStatus
               ? ReplicationRates.formatRate(
                   rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
               : "");
@@ -217,7 +221,7 @@ public final class TopText {
       }
     }
     out.append(grid);
-    appendOmittedCount(rows - maxRows + top.moreBackends());
+    appendOmittedCount(rows - maxRows + top.omittedBackendCount());
   }
 
   private void appendOmittedCount(long count) {
@@ -240,11 +244,11 @@ public final class TopText {
   }
 
   private static String formatLeaderChange(LeaderChange change) {
-    String from = change.hasFrom() ? change.from() + " -> " : "";
-    return TimeText.formatTimestamp(change.at())
+    String from = change.hasPreviousLeader() ? change.previousLeader() + " -> " : "";
+    return TimeText.formatTimestamp(change.time())
         + "  "
-        + ColumnText.abbreviate(from + change.to(), 24)
+        + ColumnText.abbreviate(from + change.newLeader(), 24)
         + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
-        + (change.hasIngestingMs() ? ", ready after " + change.ingestingMs() + " ms" : "");
+        + (change.hasTimeToIngest() ? ", ready after " + change.timeToIngestMs() + " ms" : "");
   }
 }

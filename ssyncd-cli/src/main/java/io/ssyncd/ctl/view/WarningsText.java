@@ -22,7 +22,7 @@ final class WarningsText {
    * Returns the formatted warnings preceded by a blank line, or an empty string if there are no
    * warnings.
    */
-  static String of(List<WarningView> views) {
+  static String format(List<WarningView> views) {
     if (views.isEmpty()) {
       return "";
     }

@@ -38,7 +38,8 @@ final class AddressCheck {
   List<Warning> warnings() {
     boolean spansHosts = resolved.values().stream().anyMatch(AddressCheck::isNetworkAddress);
     List<Warning> all = new ArrayList<>();
-    log.members().forEach((name, at) -> check(name, at, spansHosts).ifPresent(all::add));
+    log.members()
+        .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
     return all;
   }
 
@@ -53,7 +54,7 @@ final class AddressCheck {
         .orElse(!result.timedOut());
   }
 
-  private Optional<Warning> check(String name, MemberAddress at, boolean spansHosts) {
+  private Optional<Warning> checkMemberAddress(String name, MemberAddress at, boolean spansHosts) {
     HostLookup.Result result = resultOf(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
@@ -85,14 +86,14 @@ final class AddressCheck {
                       ? "members on other hosts cannot reach it"
                       : "connections to that member would never leave this host"));
     }
-    return self ? checkLocal(result.address().get()) : Optional.empty();
+    return self ? checkAddressIsLocal(result.address().get()) : Optional.empty();
   }
 
   /**
    * Checks that a local interface has the address. A trial bind is not used, because it always
    * succeeds with {@code ip_nonlocal_bind}.
    */
-  private Optional<Warning> checkLocal(InetAddress address) {
+  private Optional<Warning> checkAddressIsLocal(InetAddress address) {
     try {
       if (address.isLoopbackAddress()
           || address.isAnyLocalAddress()

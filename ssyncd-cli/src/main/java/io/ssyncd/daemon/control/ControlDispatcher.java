@@ -65,11 +65,14 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    * Creates a dispatcher whose status output has additional fields.
    *
    * @param more suppliers of the additional status fields, by field name
-   * @param delay the extra time that a leadership transfer may take; see {@link
+   * @param extraHandoverTime the extra time that a leadership transfer may take; see {@link
    *     OptionalService#extraHandoverTime}
    */
   public ControlDispatcher(
-      SyncNode node, Runnable quit, Map<String, Supplier<JsonNode>> more, Duration delay) {
+      SyncNode node,
+      Runnable quit,
+      Map<String, Supplier<JsonNode>> more,
+      Duration extraHandoverTime) {
     register(new StatusHandlers(node, more).handlersByName());
     register(new MembershipHandlers(node).handlersByCommand());
     register(new RecordQueryHandlers(node).handlersByName());
@@ -81,12 +84,12 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(Map.of("digest", new DigestHandler(node)));
     register(Map.of("diff", new RecordDiffHandler(node)));
     register(new SnapshotHandlers(node).handlersByName());
-    register(Map.of("switch", new SwitchHandler(node, delay)));
+    register(Map.of("switch", new SwitchHandler(node, extraHandoverTime)));
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     register(Map.of("top", new TopHandler(node)));
-    register(Map.of("drain", new DrainHandler(node, delay, quit)));
-    register(Map.of("maintenance", new MaintenanceHandler(node, delay)));
-    register(Map.of("quit", new QuitHandler(delay, quit)));
+    register(Map.of("drain", new DrainHandler(node, extraHandoverTime, quit)));
+    register(Map.of("maintenance", new MaintenanceHandler(node, extraHandoverTime)));
+    register(Map.of("quit", new QuitHandler(extraHandoverTime, quit)));
     register(Map.of("ping", new PingHandler()));
   }
 
@@ -95,12 +98,13 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    * commands behave as they did in the legacy C++ ssyncd.
    */
   public static ControlDispatcher forPairMode(SyncNode node, Runnable quit) {
-    ControlDispatcher verbs = new ControlDispatcher(node, quit);
-    verbs.byName.put("write", new PairModeWriteHandler(node));
+    ControlDispatcher dispatcher = new ControlDispatcher(node, quit);
+    dispatcher.byName.put("write", new PairModeWriteHandler(node));
     for (String name : Set.of("mode", "show", "count")) {
-      verbs.byName.computeIfPresent(name, (same, verb) -> new LeaderAwaitingHandler(node, verb));
+      dispatcher.byName.computeIfPresent(
+          name, (same, handler) -> new LeaderAwaitingHandler(node, handler));
     }
-    return verbs;
+    return dispatcher;
   }
 
   /**
@@ -110,8 +114,8 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    */
   public void register(Map<String, ControlHandler> more) {
     more.forEach(
-        (name, verb) -> {
-          if (byName.putIfAbsent(name, verb) != null) {
+        (name, handler) -> {
+          if (byName.putIfAbsent(name, handler) != null) {
             throw new IllegalStateException("duplicate control command: " + name);
           }
         });
@@ -124,14 +128,14 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
   @Override
   public void dispatch(ObjectNode request, ControlResponse reply) throws IOException {
     String name = request.path("verb").asText();
-    ControlHandler verb = byName.get(name);
-    if (verb == null) {
+    ControlHandler handler = byName.get(name);
+    if (handler == null) {
       reply.sendError(
           ExitCode.USAGE, "the daemon does not know the command " + UntrustedText.quote(name));
       return;
     }
     try {
-      verb.handle(request, reply);
+      handler.handle(request, reply);
     } catch (IllegalArgumentException e) {
       reply.sendError(ExitCode.USAGE, String.valueOf(e.getMessage()));
     } catch (UnknownFarmException e) {

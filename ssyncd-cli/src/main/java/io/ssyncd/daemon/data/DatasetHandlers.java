@@ -84,26 +84,28 @@ final class DatasetHandlers {
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
     boolean force = request.path("force").asBoolean();
-    run(() -> DatasetJson.generationResult(set, sets.start(set, force)), reply);
+    runCommandAndReply(
+        () -> DatasetJson.generationResult(set, sets.startReplication(set, force)), reply);
   }
 
   private void snapshot(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    run(() -> DatasetJson.generationResult(set, sets.snapshot(set)), reply);
+    runCommandAndReply(() -> DatasetJson.generationResult(set, sets.takeSnapshot(set)), reply);
   }
 
   private void pull(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    run(() -> DatasetJson.generationResult(set, sets.pull(set)), reply);
+    runCommandAndReply(() -> DatasetJson.generationResult(set, sets.pull(set)), reply);
   }
 
   private void drop(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String name = requireField(request, "name");
     boolean dryRun = request.path("dryRun").asBoolean();
-    run(() -> DatasetJson.dropResult(name, dryRun, sets.drop(name, dryRun)), reply);
+    runCommandAndReply(
+        () -> DatasetJson.dropResult(name, dryRun, sets.dropPreservedCopy(name, dryRun)), reply);
   }
 
   private static String requireField(ObjectNode request, String field) {
@@ -117,10 +119,10 @@ final class DatasetHandlers {
     return text;
   }
 
-  private void run(Callable<ObjectNode> command, ControlResponse reply)
+  private void runCommandAndReply(Callable<ObjectNode> command, ControlResponse reply)
       throws IOException, InterruptedException {
     try {
-      reply.sendResult(ExitCode.OK, await(commands.submit(command), reply));
+      reply.sendResult(ExitCode.OK, awaitWithProgress(commands.submit(command), reply));
     } catch (RejectedExecutionException e) {
       reply.sendError(
           ExitCode.TRY_AGAIN,
@@ -136,11 +138,11 @@ final class DatasetHandlers {
     }
   }
 
-  private static ObjectNode await(Future<ObjectNode> end, ControlResponse reply)
+  private static ObjectNode awaitWithProgress(Future<ObjectNode> result, ControlResponse reply)
       throws IOException, InterruptedException, ExecutionException {
     while (true) {
       try {
-        return end.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
+        return result.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
       } catch (TimeoutException notYet) {
         reply.sendProgress("waiting for the dataset command to finish");
       }

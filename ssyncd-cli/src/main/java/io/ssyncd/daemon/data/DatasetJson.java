@@ -21,9 +21,9 @@ final class DatasetJson {
     return newDocument().put("set", set).put("generation", generation.name().toString());
   }
 
-  static ObjectNode dropResult(String name, boolean dryRun, List<String> places) {
+  static ObjectNode dropResult(String name, boolean dryRun, List<String> droppedNames) {
     ObjectNode document = newDocument().put("name", name).put("dryRun", dryRun);
-    places.forEach(document.putArray("dropped")::add);
+    droppedNames.forEach(document.putArray("dropped")::add);
     return document;
   }
 
@@ -34,14 +34,16 @@ final class DatasetJson {
   }
 
   private static void putDataset(DatasetStatus set, ObjectNode to) {
-    List<Generation> kept = set.generations();
+    List<Generation> retained = set.generations();
     to.put("name", set.name())
         .put("live", set.liveMember())
         .put("serving", set.serving())
         .put("origin", set.origin())
-        .put("generation", kept.isEmpty() ? null : kept.get(kept.size() - 1).name().toString());
+        .put(
+            "generation",
+            retained.isEmpty() ? null : retained.get(retained.size() - 1).name().toString());
     ArrayNode generations = to.putArray("generations");
-    for (Generation each : kept) {
+    for (Generation each : retained) {
       generations
           .addObject()
           .put("name", each.name().toString())

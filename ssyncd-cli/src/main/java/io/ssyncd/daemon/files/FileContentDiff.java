@@ -71,16 +71,16 @@ final class FileContentDiff {
     } else if (chars >= MAX_TOTAL_CHARS) {
       file.put("hidden", "enough");
     } else {
-      compare(file, old, now);
+      addLineDiff(file, old, now);
     }
   }
 
-  private void compare(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
+  private void addLineDiff(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
     try {
       String one = decodeText(old == null ? new byte[0] : readStored(old));
       String other = decodeText(now == null ? new byte[0] : readLocal(now));
       ArrayNode list = file.putArray("lines");
-      for (String line : LineDiff.of(one, other)) {
+      for (String line : LineDiff.diff(one, other)) {
         list.add(line);
         chars += line.length();
       }

@@ -40,8 +40,8 @@ final class FileReadPermissions {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
         // Reading a file requires search (x) permission on its directory. The shift moves each x
         // bit to the position of the r bit.
-        int enters = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(entry.path(), parentReadBits(entry) & enters);
+        int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
+        readBitsByDirectory.put(entry.path(), parentReadBits(entry) & searchBits);
       }
     }
   }

@@ -57,8 +57,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
           name,
           access.user());
     }
-    String of = resolveBaseline(request.path("of").asText(""), set.current());
-    Manifest before = of.isEmpty() ? Manifest.EMPTY : readManifest(name, of, reply);
+    String baseline = resolveBaseline(request.path("of").asText(""), set.current());
+    Manifest before = baseline.isEmpty() ? Manifest.EMPTY : readManifest(name, baseline, reply);
     Manifest live = readManifest(name, "", reply);
     int readers =
         access.role() == ControlAccessRole.VIEWERS
@@ -66,7 +66,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
             : FileReadPermissions.GROUP | FileReadPermissions.OTHERS;
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
-    List<TreeDiff.Change> changes = TreeDiff.of(before, live);
+    List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
     // Also report local files that this member cannot replicate. The manifest lists their last
     // published state, so comparing manifests would miss their changes.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
@@ -76,7 +76,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
             .objectNode()
             .put("version", 1)
             .put("set", name)
-            .put("against", of)
+            .put("against", baseline)
             .put("result", equal ? "equal" : "differs")
             .put("more", Math.max(0, changes.size() - MAX_FILES));
     if (!withheld.isEmpty()) {
@@ -103,10 +103,12 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     return !requested.isEmpty() || current == null ? requested : Long.toString(current.number());
   }
 
-  private Manifest readManifest(String name, String of, ControlResponse reply)
+  private Manifest readManifest(String name, String baseline, ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     return FileSetOperationWaiter.await(
-        sets.manifest(name, of), () -> "reading " + (of.isEmpty() ? "the local files" : of), reply);
+        sets.manifest(name, baseline),
+        () -> "reading " + (baseline.isEmpty() ? "the local files" : baseline),
+        reply);
   }
 
   private static @Nullable ObjectNode entryJson(@Nullable TreeEntry entry) {

@@ -40,12 +40,12 @@ final class FileSetJson {
       node.set("current", versionJsonOrNull(set.current()));
       node.set("coming", versionJsonOrNull(set.coming()));
       ArrayNode members = node.putArray("members");
-      set.members().forEach(member -> members.add(member(member)));
+      set.members().forEach(member -> members.add(memberJson(member)));
     }
     return document;
   }
 
-  private static ObjectNode member(MemberCopyStatus member) {
+  private static ObjectNode memberJson(MemberCopyStatus member) {
     return JSON.objectNode()
         .put("name", member.name())
         .put("reachable", member.reachable())
@@ -70,10 +70,10 @@ final class FileSetJson {
       node.put("author", current == null ? null : current.author());
       node.put("coming", set.coming() == null ? null : stateName(set.coming()));
       node.put("members", set.members().size());
-      ArrayNode apart = node.putArray("apart");
+      ArrayNode differingMembers = node.putArray("apart");
       set.members().stream()
           .filter(member -> !member.reachable() || !member.equal())
-          .forEach(member -> apart.add(member.name()));
+          .forEach(member -> differingMembers.add(member.name()));
     }
     return list;
   }

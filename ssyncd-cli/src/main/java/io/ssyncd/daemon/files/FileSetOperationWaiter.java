@@ -77,17 +77,17 @@ final class FileSetOperationWaiter {
     if (status == null || status.coming() == null) {
       return "reading the files";
     }
-    List<String> open =
+    List<String> pendingMembers =
         status.members().stream()
             .filter(member -> member.reachable() && !member.text().isEmpty())
             .map(member -> member.name() + " (" + member.text() + ")")
             .toList();
-    String what =
+    String stage =
         switch (status.coming().state()) {
           case STAGED -> "members are fetching and checking the new version of the file set";
           case LIVE -> "members are reloading their services one at a time";
           default -> "the change to the file set is complete";
         };
-    return open.isEmpty() ? what : what + ": " + String.join("; ", open);
+    return pendingMembers.isEmpty() ? stage : stage + ": " + String.join("; ", pendingMembers);
   }
 }

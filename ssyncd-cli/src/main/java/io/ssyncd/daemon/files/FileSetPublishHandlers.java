@@ -146,23 +146,25 @@ final class FileSetPublishHandlers {
       ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
     String name = before.set().name();
-    FileSetVersion end =
+    FileSetVersion outcome =
         FileSetOperationWaiter.await(
             publication, () -> FileSetOperationWaiter.describeProgress(sets, name), reply);
-    String result = outcomeName(before.current(), end, dryRun);
-    boolean good = !result.equals("dropped") && !result.equals("back");
+    String result = outcomeName(before.current(), outcome, dryRun);
+    boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
-        good ? ExitCode.OK : ExitCode.REFUSED,
-        FileSetJson.versionDocument(end).put("set", name).put("result", result));
+        succeeded ? ExitCode.OK : ExitCode.REFUSED,
+        FileSetJson.versionDocument(outcome).put("set", name).put("result", result));
   }
 
   /** Returns the value of the JSON field {@code result} for a finished publication. */
-  static String outcomeName(@Nullable FileSetVersion before, FileSetVersion end, boolean dryRun) {
-    return switch (end.state()) {
-      case DROPPED -> dryRun && (end.why() == null || end.why().isEmpty()) ? "dry-run" : "dropped";
+  static String outcomeName(
+      @Nullable FileSetVersion before, FileSetVersion outcome, boolean dryRun) {
+    return switch (outcome.state()) {
+      case DROPPED ->
+          dryRun && (outcome.why() == null || outcome.why().isEmpty()) ? "dry-run" : "dropped";
       case BACK -> "back";
       case STAGED, LIVE, PROVEN ->
-          before != null && before.number() == end.number() ? "unchanged" : "live";
+          before != null && before.number() == outcome.number() ? "unchanged" : "live";
     };
   }
 }

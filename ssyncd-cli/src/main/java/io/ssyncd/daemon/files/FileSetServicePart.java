@@ -35,7 +35,7 @@ public final class FileSetServicePart implements OptionalService {
    *
    * @param services the node's services, one of which must implement {@link FileSets}
    */
-  public static FileSetServicePart of(List<ClusterService> services) {
+  public static FileSetServicePart fromServices(List<ClusterService> services) {
     return new FileSetServicePart(
         services.stream()
             .filter(FileSets.class::isInstance)

@@ -24,7 +24,7 @@ final class LineDiff {
   }
 
   /** Returns the lines of the diff, or an empty list if the texts are equal. */
-  static List<String> of(String before, String after) {
+  static List<String> diff(String before, String after) {
     LineDiff diff = new LineDiff(splitLines(before), splitLines(after));
     diff.compare();
     return diff.hunks();

@@ -33,16 +33,16 @@ final class TreeDiff {
      * removed.
      */
     List<String> changedAttributes() {
-      List<String> what = new ArrayList<>();
+      List<String> attributes = new ArrayList<>();
       if (before != null && after != null) {
-        addIfDifferent(what, "type", before.type(), after.type());
-        addIfDifferent(what, "content", before.hash(), after.hash());
-        addIfDifferent(what, "target", before.target(), after.target());
-        addIfDifferent(what, "mode", before.mode(), after.mode());
-        addIfDifferent(what, "owner", before.owner(), after.owner());
-        addIfDifferent(what, "group", before.group(), after.group());
+        addIfDifferent(attributes, "type", before.type(), after.type());
+        addIfDifferent(attributes, "content", before.hash(), after.hash());
+        addIfDifferent(attributes, "target", before.target(), after.target());
+        addIfDifferent(attributes, "mode", before.mode(), after.mode());
+        addIfDifferent(attributes, "owner", before.owner(), after.owner());
+        addIfDifferent(attributes, "group", before.group(), after.group());
       }
-      return what;
+      return attributes;
     }
 
     private static void addIfDifferent(
@@ -54,14 +54,14 @@ final class TreeDiff {
   }
 
   /** Returns the changes between two manifests, sorted by path. */
-  static List<Change> of(Manifest before, Manifest after) {
+  static List<Change> findChanges(Manifest before, Manifest after) {
     Map<String, TreeEntry> old = new TreeMap<>();
     before.entries().forEach(entry -> old.put(entry.path(), entry));
     List<Change> changes = new ArrayList<>();
     for (TreeEntry entry : after.entries()) {
-      TreeEntry was = old.remove(entry.path());
-      if (differ(was, entry)) {
-        changes.add(new Change(was, entry));
+      TreeEntry previous = old.remove(entry.path());
+      if (differ(previous, entry)) {
+        changes.add(new Change(previous, entry));
       }
     }
     old.values().forEach(gone -> changes.add(new Change(gone, null)));

@@ -235,9 +235,10 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
 
   private void recordResult(QueuedHook run, ProgramRun.End end) {
     String name = run.event().configKey();
-    boolean good = end.result() == ProgramRun.Result.OK;
-    end.output().forEach(line -> log.info("Output of hook {}: {}", name, Redaction.quote(line)));
-    if (good) {
+    boolean succeeded = end.result() == ProgramRun.Result.OK;
+    end.output()
+        .forEach(line -> log.info("Output of hook {}: {}", name, Redaction.markPrivate(line)));
+    if (succeeded) {
       log.info("Hook {} completed for event {}.", name, run.variables().get("EVENT"));
     } else {
       log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), end.text());
@@ -246,7 +247,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     try {
       running = false;
       incrementCounter(run.event(), end.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
-      if (good) {
+      if (succeeded) {
         failures.remove(run.event());
       } else if (config.commands().containsKey(run.event())) {
         failures.put(

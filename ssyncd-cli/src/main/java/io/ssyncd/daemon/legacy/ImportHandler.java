@@ -89,19 +89,19 @@ public final class ImportHandler implements ControlHandler {
                     new IllegalArgumentException(
                         "the legacy master's address " + HostPort.EXPECTED));
     Until until = parseStopCondition(request);
-    ImportOptions how = options.get();
-    int hz = request.path("hz").asInt(how.jiffiesPerSecond());
+    ImportOptions importOptions = options.get();
+    int hz = request.path("hz").asInt(importOptions.jiffiesPerSecond());
     if (hz < MIN_HZ || hz > MAX_HZ) {
       throw new IllegalArgumentException(
           "--hz must be between " + MIN_HZ + " and " + MAX_HZ + ", not " + hz);
     }
-    try (RecordImport into = ClusterCall.await(node.beginImport("import " + text))) {
+    try (RecordImport recordImport = ClusterCall.await(node.beginImport("import " + text))) {
       ImportRun run =
           new ImportRun(
               InetSocketAddress.createUnresolved(master.host(), master.port()),
               text,
-              into,
-              how.withJiffiesPerSecond(hz),
+              recordImport,
+              importOptions.withJiffiesPerSecond(hz),
               until);
       if (!importPermit.tryAcquire(PREVIOUS_IMPORT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
         reply.sendError(
@@ -119,7 +119,7 @@ public final class ImportHandler implements ControlHandler {
     try {
       ImportReport report = runAndReleasePermit(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());
-      reply.sendResult(ImportJson.exitCode(report), ImportJson.of(report));
+      reply.sendResult(ImportJson.exitCode(report), ImportJson.toJson(report));
     } catch (ImportOverException | MasterAbsentException e) {
       reply.sendError(ExitCode.TRY_AGAIN, String.valueOf(e.getMessage()));
     } catch (IOException gone) {
@@ -153,7 +153,7 @@ public final class ImportHandler implements ControlHandler {
   private record ClientProgress(ControlResponse reply) implements ImportRun.Progress {
     @Override
     public void at(ImportReport report) throws IOException {
-      reply.sendItem(ImportJson.of(report));
+      reply.sendItem(ImportJson.toJson(report));
       reply.flush();
     }
 

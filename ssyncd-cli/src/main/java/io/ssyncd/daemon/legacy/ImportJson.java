@@ -24,7 +24,7 @@ final class ImportJson {
     return refused ? ExitCode.REFUSED : ExitCode.OK;
   }
 
-  static ObjectNode of(ImportReport report) {
+  static ObjectNode toJson(ImportReport report) {
     ObjectNode document = JSON.objectNode().put("version", 1);
     document.put("master", report.master());
     document.put("connected", report.connected());
@@ -34,7 +34,7 @@ final class ImportJson {
     document.put("complete", report.dumpEnded() != DumpEnd.How.NOT_YET);
     document.put(
         "completeBy", report.dumpEnded().name().toLowerCase(Locale.ROOT).replace('_', '-'));
-    report.counts().forEach((kind, counts) -> document.set(kind.word(), of(counts)));
+    report.counts().forEach((kind, counts) -> document.set(kind.word(), toJson(counts)));
     document.put("clearsIgnored", report.clears());
     document.put("absent", report.absent());
     document.put("tableFull", report.tableFull());
@@ -64,7 +64,7 @@ final class ImportJson {
     return document;
   }
 
-  private static ObjectNode of(ImportReport.Counts counts) {
+  private static ObjectNode toJson(ImportReport.Counts counts) {
     ObjectNode node = JSON.objectNode();
     node.put("frames", counts.frames());
     node.put("added", counts.added());

@@ -204,10 +204,10 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
 
   private ImportOptions importOptions() {
     PoundEndpoints pound = settings.kind(PoundEndpoints.class);
-    PoundLinkConfig ofAll = pound.link("import");
+    PoundLinkConfig linkConfig = pound.link("import");
     return ImportOptions.of(farm -> loadFarmConfig(pound, farm))
-        .withDeleteHold(ofAll.deleteHold())
-        .withThinning(ofAll.thinning())
+        .withDeleteHold(linkConfig.deleteHold())
+        .withThinning(linkConfig.thinning())
         .withPlaces(node.known());
   }
 

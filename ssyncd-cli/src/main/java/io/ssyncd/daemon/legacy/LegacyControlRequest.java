@@ -61,7 +61,7 @@ record LegacyControlRequest(Command command, String name) {
       this.argument = argument;
     }
 
-    static Command of(int number) {
+    static Command fromNumber(int number) {
       for (Command command : values()) {
         if (command.number == number) {
           return command;
@@ -97,7 +97,7 @@ record LegacyControlRequest(Command command, String name) {
    */
   static Optional<LegacyControlRequest> parse(byte[] bytes, int length) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
-    Command command = Command.of(in.get(HEADER_BYTES - 1) & 0xff);
+    Command command = Command.fromNumber(in.get(HEADER_BYTES - 1) & 0xff);
     in.position(HEADER_BYTES);
     if (command.argument == Argument.NONE) {
       return Optional.of(new LegacyControlRequest(command, ""));

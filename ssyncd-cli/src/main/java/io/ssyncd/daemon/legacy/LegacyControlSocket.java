@@ -100,17 +100,17 @@ final class LegacyControlSocket implements AutoCloseable {
         log.warn("The legacy control socket {} was deleted. Re-creating it.", path);
       }
       if (file == null && !thread.isShutdown()) {
-        LegacySocketFile made = LegacySocketFile.listen(path);
-        file = made;
+        LegacySocketFile created = LegacySocketFile.listen(path);
+        file = created;
         problem = "";
-        Threads.startDaemon("old-control-accept", () -> accept(made));
+        Threads.startDaemon("old-control-accept", () -> accept(created));
         log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
       }
     } catch (IOException e) {
-      String why = ErrorText.of(e);
-      if (!why.equals(problem)) {
-        problem = why;
-        log.warn("Cannot create the legacy control socket, and will retry: {}", why);
+      String reason = ErrorText.describe(e);
+      if (!reason.equals(problem)) {
+        problem = reason;
+        log.warn("Cannot create the legacy control socket, and will retry: {}", reason);
       }
     } catch (RuntimeException e) {
       log.error("Checking the legacy control socket failed because of an internal error.", e);
@@ -150,7 +150,7 @@ final class LegacyControlSocket implements AutoCloseable {
           log.warn(
               "Cannot accept a connection from the legacy (C++) ssyncdctl (failure number {}): {}",
               failures,
-              ErrorText.of(e));
+              ErrorText.describe(e));
         }
         LockSupport.parkNanos(ACCEPT_RETRY_DELAY.toNanos());
       }
@@ -166,11 +166,11 @@ final class LegacyControlSocket implements AutoCloseable {
       // Suspend the idle timeout while the command runs, because the timeout is meant only for slow
       // clients.
       lastActivityNanos.replace(client, System.nanoTime() + TimeUnit.HOURS.toNanos(1));
-      try (LegacyCommandTranslator.LegacyResponse answer = translator.execute(request.get())) {
-        send(client, answer.bytes());
+      try (LegacyCommandTranslator.LegacyResponse response = translator.execute(request.get())) {
+        send(client, response.bytes());
       }
     } catch (IOException e) {
-      log.debug("The legacy (C++) ssyncdctl disconnected: {}", ErrorText.of(e));
+      log.debug("The legacy (C++) ssyncdctl disconnected: {}", ErrorText.describe(e));
     } catch (RuntimeException e) {
       log.error("A request from the legacy tool failed because of an internal error.", e);
     } finally {
@@ -178,8 +178,8 @@ final class LegacyControlSocket implements AutoCloseable {
     }
   }
 
-  private void send(SocketChannel client, byte[] answer) throws IOException {
-    ByteBuffer out = ByteBuffer.wrap(answer);
+  private void send(SocketChannel client, byte[] response) throws IOException {
+    ByteBuffer out = ByteBuffer.wrap(response);
     while (out.hasRemaining()) {
       lastActivityNanos.replace(client, System.nanoTime());
       client.write(out);
@@ -221,7 +221,7 @@ final class LegacyControlSocket implements AutoCloseable {
     try {
       client.close();
     } catch (IOException e) {
-      log.debug("Cannot close a connection from the legacy tool: {}", ErrorText.of(e));
+      log.debug("Cannot close a connection from the legacy tool: {}", ErrorText.describe(e));
     }
   }
 
@@ -235,7 +235,7 @@ final class LegacyControlSocket implements AutoCloseable {
         now.close();
       }
     } catch (IOException e) {
-      log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.of(e));
+      log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.describe(e));
     }
     lastActivityNanos.keySet().forEach(this::close);
   }

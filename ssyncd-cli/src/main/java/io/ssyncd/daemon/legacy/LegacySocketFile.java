@@ -40,19 +40,19 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
       throw new IOException(path + " is not a valid path for a socket");
     }
     requireSafeDirectory(directory);
-    Path own =
+    Path privateDirectory =
         Files.createTempDirectory(
             directory,
             ".ssyncd-",
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    Path made = own.resolve("s");
+    Path privateSocket = privateDirectory.resolve("s");
     ServerSocketChannel channel = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     try {
-      channel.bind(UnixDomainSocketAddress.of(made), BACKLOG);
-      Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rw-------"));
-      removeStale(path, attribute(made, "unix:uid"));
-      Files.createLink(path, made);
-      return new LegacySocketFile(channel, path, attribute(made, "unix:ino"));
+      channel.bind(UnixDomainSocketAddress.of(privateSocket), BACKLOG);
+      Files.setPosixFilePermissions(privateSocket, PosixFilePermissions.fromString("rw-------"));
+      removeStale(path, attribute(privateSocket, "unix:uid"));
+      Files.createLink(path, privateSocket);
+      return new LegacySocketFile(channel, path, attribute(privateSocket, "unix:ino"));
     } catch (FileAlreadyExistsException e) {
       channel.close();
       throw new IOException(
@@ -61,8 +61,8 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
       channel.close();
       throw e;
     } finally {
-      Files.deleteIfExists(made);
-      Files.deleteIfExists(own);
+      Files.deleteIfExists(privateSocket);
+      Files.deleteIfExists(privateDirectory);
     }
   }
 

@@ -26,11 +26,11 @@ final class ReadinessMetrics {
         readiness
             .subjects()
             .forEach(
-                (subject, its) -> {
+                (subject, subjectReadiness) -> {
                   Labels labels = Labels.of("member", member.name(), "subject", subject);
-                  subjects.add(new Point(its.isProblem() ? 0 : 1, labels));
-                  backlogs.add(new Point(its.backlog(), labels));
-                  estimates.add(new Point(its.estimate().toMillis() / 1e3, labels));
+                  subjects.add(new Point(subjectReadiness.isProblem() ? 0 : 1, labels));
+                  backlogs.add(new Point(subjectReadiness.backlog(), labels));
+                  estimates.add(new Point(subjectReadiness.estimate().toMillis() / 1e3, labels));
                 });
       }
     }

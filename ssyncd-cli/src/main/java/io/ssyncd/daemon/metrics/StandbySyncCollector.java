@@ -53,7 +53,8 @@ public final class StandbySyncCollector implements MultiCollector {
   }
 
   private static Stream<Point> pointPerSink(
-      FollowedSinks now, ToDoubleFunction<FollowedSinks.Sink> what) {
-    return now.sinks().stream().map(sink -> new Point(what.applyAsDouble(sink), sink.feed()));
+      FollowedSinks now, ToDoubleFunction<FollowedSinks.Sink> metricValue) {
+    return now.sinks().stream()
+        .map(sink -> new Point(metricValue.applyAsDouble(sink), sink.feed()));
   }
 }

@@ -104,7 +104,7 @@ final class StatusCollector implements MultiCollector {
     addMemberMetrics(now, all);
     ReadinessMetrics.add(now, all);
     addFeedMetrics(now, all);
-    addNotAdoptedMetric(now, all);
+    addExcludedRecordsMetric(now, all);
     EndpointSpecificMetrics.add(now.feeds(), all);
     SinkMetrics.add(now, all);
     addQueueMetrics(now, all);
@@ -114,7 +114,7 @@ final class StatusCollector implements MultiCollector {
   private static Labels labels(Warning warning) {
     return Labels.of(
         "code", warning.code(),
-        "severity", WarningCatalogue.severityOf(warning).word(),
+        "severity", WarningCatalogue.severityOf(warning).lowerCaseName(),
         "member", Objects.requireNonNullElse(WarningField.MEMBER.valueIn(warning), ""),
         "subject", Objects.requireNonNullElse(WarningField.SUBJECT.valueIn(warning), ""));
   }
@@ -188,7 +188,7 @@ final class StatusCollector implements MultiCollector {
         now.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void addNotAdoptedMetric(NodeStatus now, MetricsBuilder all) {
+  private static void addExcludedRecordsMetric(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_feed_not_adopted",
         "Records that were already in Pound or the kernel when this member became leader, and that"

@@ -48,11 +48,11 @@ final class TimeSeriesHistory {
    * @param values the values by series name; negative if unknown
    */
   synchronized void add(long monotonicMs, Instant now, Map<List<String>, Long> values) {
-    long begun = monotonicMs / stepMs;
-    int passed = step < 0 ? 1 : (int) Math.min(STEPS, begun - step);
-    seriesByName.values().forEach(each -> shiftLeft(each, passed));
-    filledSteps = Math.min(STEPS, filledSteps + passed);
-    step = begun;
+    long currentStep = monotonicMs / stepMs;
+    int elapsedSteps = step < 0 ? 1 : (int) Math.min(STEPS, currentStep - step);
+    seriesByName.values().forEach(each -> shiftLeft(each, elapsedSteps));
+    filledSteps = Math.min(STEPS, filledSteps + elapsedSteps);
+    step = currentStep;
     at = now;
     seriesByName.forEach((name, each) -> each[STEPS - 1] = clamp(values.getOrDefault(name, 0L)));
     seriesByName

@@ -83,7 +83,7 @@ public final class BackgroundLauncher {
       createOrCheckLogFile(startupOutput);
       daemon = launch(startupOutput, args);
     } catch (IOException e) {
-      err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.of(e));
+      err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.describe(e));
       return ExitCode.CANNOT_CREATE;
     }
     long until = System.nanoTime() + STARTUP_TIMEOUT.toNanos();
@@ -94,9 +94,9 @@ public final class BackgroundLauncher {
         err.println("ssyncd: the daemon exited with code " + exit + "; see " + logFile);
         return exit == ExitCode.OK ? ExitCode.TRY_AGAIN : exit;
       }
-      Optional<JsonNode> answer = LocalControlQuery.send(socket, "ping");
-      if (answer.isPresent() && answer.get().path("pid").asLong() == daemon.pid()) {
-        return finishStartup(daemon, answer.get(), startupOutput);
+      Optional<JsonNode> response = LocalControlQuery.send(socket, "ping");
+      if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
+        return finishStartup(daemon, response.get(), startupOutput);
       }
     }
     err.println(
@@ -122,19 +122,19 @@ public final class BackgroundLauncher {
     try {
       Files.createFile(file);
     } catch (FileAlreadyExistsException e) {
-      Optional<String> foreign = Strangers.link(file);
-      if (foreign.isPresent()) {
-        throw new IOException(file + " is " + foreign.get() + "; remove it", e);
+      Optional<String> linkProblem = Strangers.link(file);
+      if (linkProblem.isPresent()) {
+        throw new IOException(file + " is " + linkProblem.get() + "; remove it", e);
       }
     }
   }
 
-  private int finishStartup(Process daemon, JsonNode answer, Path startupOutput)
+  private int finishStartup(Process daemon, JsonNode response, Path startupOutput)
       throws InterruptedException {
-    if (answer.hasNonNull("waiting")) {
+    if (response.hasNonNull("waiting")) {
       err.println(
           "ssyncd: the daemon is running, but is not in the cluster yet. "
-              + answer.path("waiting").asText());
+              + response.path("waiting").asText());
     }
     long until = System.nanoTime() + LEADERSHIP_TIMEOUT.toNanos();
     while (master && daemon.isAlive() && !isLeader()) {
@@ -161,8 +161,8 @@ public final class BackgroundLauncher {
         .withoutInput()
         .outputTo(startupOutput)
         .mergeErrorsIntoOutput()
-        .variable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
-        .variable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())
+        .withEnvironmentVariable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
+        .withEnvironmentVariable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())
         .editEnvironment(
             environment ->
                 environment.merge(
@@ -201,7 +201,7 @@ public final class BackgroundLauncher {
       try {
         Files.deleteIfExists(startupOutput);
       } catch (IOException e) {
-        err.println("ssyncd: cannot remove " + startupOutput + ": " + ErrorText.of(e));
+        err.println("ssyncd: cannot remove " + startupOutput + ": " + ErrorText.describe(e));
       }
     }
   }
@@ -217,7 +217,7 @@ public final class BackgroundLauncher {
       err.print(new String(bytes, 0, length, StandardCharsets.UTF_8));
       return length == bytes.length;
     } catch (IOException e) {
-      err.println("ssyncd: cannot read the daemon's startup messages: " + ErrorText.of(e));
+      err.println("ssyncd: cannot read the daemon's startup messages: " + ErrorText.describe(e));
       return false;
     }
   }

@@ -47,18 +47,18 @@ final class PairBackupStartup {
     Identity identity = node.identity().get();
     SortedMap<String, MemberAddress> members = new TreeMap<>(node.savedOptions().members());
     try {
-      Introduced answer = sendJoinRequest(Optional.of(identity.cluster()), identity.member());
-      if (answer.code() == Introduced.Code.OTHER_CLUSTER) {
+      Introduced response = sendJoinRequest(Optional.of(identity.cluster()), identity.member());
+      if (response.code() == Introduced.Code.OTHER_CLUSTER) {
         throw new PairStartupException(
-            ExitCode.CONFIGURATION, rejoinInstructions(identity, answer));
+            ExitCode.CONFIGURATION, rejoinInstructions(identity, response));
       }
-      if (answer.code() == Introduced.Code.MEMBER) {
-        members = answer.members();
+      if (response.code() == Introduced.Code.MEMBER) {
+        members = response.members();
       } else {
         log.warn(
             "The master at {} did not confirm that this backup is a member of its cluster: {}",
             master.text(),
-            TerminalEscaper.escape(answer.text()));
+            TerminalEscaper.escape(response.text()));
       }
     } catch (IOException e) {
       log.warn(
@@ -69,7 +69,7 @@ final class PairBackupStartup {
     return Optional.of(node.backupSettings(identity.cluster(), identity.member(), members));
   }
 
-  private String rejoinInstructions(Identity identity, Introduced answer) {
+  private String rejoinInstructions(Identity identity, Introduced response) {
     String dir = node.options().dataDir().toString();
     return "This backup cannot rejoin. Its data in "
         + dir
@@ -78,7 +78,7 @@ final class PairBackupStartup {
         + ", but the master at "
         + master.text()
         + " continued without this backup and now leads cluster "
-        + TerminalEscaper.escape(answer.cluster())
+        + TerminalEscaper.escape(response.cluster())
         + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
         + " "
         + dir
@@ -98,14 +98,14 @@ final class PairBackupStartup {
    * data directory away.
    */
   private String savedOptionsAsFlags() {
-    SavedPairOptions memory = node.savedOptions();
-    boolean usual = node.options().dataDir().equals(PairOptions.DEFAULT_DATA_DIR);
-    return memory.bind().map(address -> " --bind " + address).orElse("")
-        + memory.keyFile().map(file -> " --key-file " + file).orElse("")
-        + (memory.insecure() ? " --insecure" : "")
-        + memory.poundConfig().map(pattern -> " --pound-config " + pattern).orElse("")
-        + memory.poundSockets().map(at -> " --pound-sockets " + at).orElse("")
-        + (usual ? "" : " --data-dir " + node.options().dataDir());
+    SavedPairOptions saved = node.savedOptions();
+    boolean isDefaultDataDir = node.options().dataDir().equals(PairOptions.DEFAULT_DATA_DIR);
+    return saved.bind().map(address -> " --bind " + address).orElse("")
+        + saved.keyFile().map(file -> " --key-file " + file).orElse("")
+        + (saved.insecure() ? " --insecure" : "")
+        + saved.poundConfig().map(pattern -> " --pound-config " + pattern).orElse("")
+        + saved.poundSockets().map(at -> " --pound-sockets " + at).orElse("")
+        + (isDefaultDataDir ? "" : " --data-dir " + node.options().dataDir());
   }
 
   /**
@@ -115,12 +115,13 @@ final class PairBackupStartup {
    */
   Optional<Settings> tryJoin() throws PairStartupException {
     try {
-      Introduced answer = sendJoinRequest(Optional.empty(), HostNetwork.defaultMemberName());
-      if (answer.code() == Introduced.Code.MEMBER) {
-        node.savedOptions().withMembers(answer.members()).write(node.options().dataDir());
-        return Optional.of(node.backupSettings(answer.cluster(), answer.name(), answer.members()));
+      Introduced response = sendJoinRequest(Optional.empty(), HostNetwork.defaultMemberName());
+      if (response.code() == Introduced.Code.MEMBER) {
+        node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
+        return Optional.of(
+            node.backupSettings(response.cluster(), response.name(), response.members()));
       }
-      recordJoinFailure(answer.text());
+      recordJoinFailure(response.text());
     } catch (IOException e) {
       recordJoinFailure(String.valueOf(e.getMessage()));
     }
@@ -139,10 +140,10 @@ final class PairBackupStartup {
    * process at the master's address is untrusted.
    */
   private void recordJoinFailure(String reason) {
-    String word = TerminalEscaper.escape(reason);
-    if (!word.equals(lastJoinFailure)) {
-      lastJoinFailure = word;
-      log.warn("Waiting for the master at {}: {}", master.text(), word);
+    String escapedReason = TerminalEscaper.escape(reason);
+    if (!escapedReason.equals(lastJoinFailure)) {
+      lastJoinFailure = escapedReason;
+      log.warn("Waiting for the master at {}: {}", master.text(), escapedReason);
     }
   }
 

@@ -49,12 +49,12 @@ record PairMemberConfig(
     SavedPairOptions saved = SavedPairOptions.read(options.dataDir());
     Optional<Identity> identity = readIdentity(options.dataDir());
     SavedPairOptions savedOptions = mergeOptions(options, saved);
-    Optional<MemberAddress> known = addressInRaftLog(options.dataDir(), identity);
+    Optional<MemberAddress> addressFromLog = addressInRaftLog(options.dataDir(), identity);
     Optional<MemberAddress> master =
         options.isMaster()
             ? Optional.empty()
             : Optional.of(resolveMasterAddress(options, savedOptions));
-    MemberAddress ownAddress = chooseOwnAddress(options, savedOptions, known, master);
+    MemberAddress ownAddress = chooseOwnAddress(options, savedOptions, addressFromLog, master);
     requireDistinctAddresses(ownAddress, master);
     SavedPairOptions updated =
         new SavedPairOptions(
@@ -96,7 +96,7 @@ record PairMemberConfig(
   }
 
   private static SavedPairOptions mergeOptions(PairOptions options, SavedPairOptions saved) {
-    Optional<Path> usual =
+    Optional<Path> defaultKeyFile =
         Files.exists(PairOptions.DEFAULT_KEY_FILE)
             ? Optional.of(PairOptions.DEFAULT_KEY_FILE)
             : Optional.empty();
@@ -104,7 +104,7 @@ record PairMemberConfig(
     return new SavedPairOptions(
         saved.master(),
         options.bind().or(saved::bind),
-        insecure ? Optional.empty() : options.keyFile().or(saved::keyFile).or(() -> usual),
+        insecure ? Optional.empty() : options.keyFile().or(saved::keyFile).or(() -> defaultKeyFile),
         insecure,
         options.poundConfig().or(saved::poundConfig),
         options.poundSockets().or(saved::poundSockets),
@@ -146,14 +146,14 @@ record PairMemberConfig(
   private static MemberAddress chooseOwnAddress(
       PairOptions options,
       SavedPairOptions savedOptions,
-      Optional<MemberAddress> known,
+      Optional<MemberAddress> addressFromLog,
       Optional<MemberAddress> master)
       throws PairStartupException {
     Optional<BindAddress> bind = savedOptions.bind().flatMap(BindAddress::parse);
     int port =
         bind.flatMap(BindAddress::port)
             .or(options::port)
-            .or(() -> known.map(MemberAddress::port))
+            .or(() -> addressFromLog.map(MemberAddress::port))
             .or(() -> master.map(MemberAddress::port))
             .orElse(PairOptions.DEFAULT_PORT);
     Optional<String> other = options.address().or(() -> master.map(MemberAddress::host));
@@ -161,10 +161,10 @@ record PairMemberConfig(
       if (bind.isPresent()) {
         return new MemberAddress(resolve(bind.get().host()).getHostAddress(), port);
       }
-      if (known.isPresent()
+      if (addressFromLog.isPresent()
           && options.address().isEmpty()
-          && HostNetwork.isLocalAddress(resolve(known.get().host()))) {
-        return new MemberAddress(known.get().host(), port);
+          && HostNetwork.isLocalAddress(resolve(addressFromLog.get().host()))) {
+        return new MemberAddress(addressFromLog.get().host(), port);
       }
       if (other.isPresent()) {
         InetAddress here = HostNetwork.sourceAddressFor(resolve(other.get()));

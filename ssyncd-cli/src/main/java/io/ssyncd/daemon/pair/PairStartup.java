@@ -67,10 +67,10 @@ public final class PairStartup {
     long began = System.nanoTime();
     while (isLocked(lock)) {
       long waited = System.nanoTime() - began;
-      boolean stays =
+      boolean stillRunning =
           waited >= PING_PREVIOUS_DAEMON_AFTER.toNanos()
               && LocalControlQuery.send(options.socket(), "ping").isPresent();
-      if (stays || waited >= PREVIOUS_DAEMON_TIMEOUT.toNanos()) {
+      if (stillRunning || waited >= PREVIOUS_DAEMON_TIMEOUT.toNanos()) {
         throw new PairStartupException(
             ExitCode.TRY_AGAIN,
             "The data directory "

@@ -20,7 +20,7 @@ public final class PairStartupException extends Exception {
    */
   PairStartupException(int exitCode, String message, Throwable cause) {
     super(message, cause);
-    this.exitCode = DiskErrors.isCauseOf(cause) ? ExitCode.TRY_AGAIN : exitCode;
+    this.exitCode = DiskErrors.isCausedByDiskError(cause) ? ExitCode.TRY_AGAIN : exitCode;
   }
 
   public int exitCode() {

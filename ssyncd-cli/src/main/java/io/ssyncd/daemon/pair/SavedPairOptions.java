@@ -88,7 +88,7 @@ record SavedPairOptions(
                 + " is too large to be the saved options of pair mode. Delete it, and start ssyncd"
                 + " with all options again.");
       }
-      return of(ConfigSource.resolve(ConfigSource.parse(file), file));
+      return fromConfig(ConfigSource.resolve(ConfigSource.parse(file), file));
     } catch (NoSuchFileException e) {
       return NONE;
     } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {
@@ -97,13 +97,13 @@ record SavedPairOptions(
           "Cannot read the saved options of pair mode in "
               + file
               + ": "
-              + ErrorText.of(e)
+              + ErrorText.describe(e)
               + ". Delete the file, and start ssyncd with all options again.",
           e);
     }
   }
 
-  private static SavedPairOptions of(Config saved) {
+  private static SavedPairOptions fromConfig(Config saved) {
     SortedMap<String, MemberAddress> members = new TreeMap<>();
     if (saved.hasPath("members")) {
       for (String name : saved.getObject("members").keySet()) {
@@ -151,7 +151,7 @@ record SavedPairOptions(
     } catch (IOException e) {
       throw new PairStartupException(
           ExitCode.CONFIGURATION,
-          "Cannot save the options of pair mode to " + file + ": " + ErrorText.of(e),
+          "Cannot save the options of pair mode to " + file + ": " + ErrorText.describe(e),
           e);
     }
   }

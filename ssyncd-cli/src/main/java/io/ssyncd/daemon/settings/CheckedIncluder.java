@@ -28,7 +28,7 @@ record CheckedIncluder(@Nullable ConfigIncluder delegate) implements ConfigInclu
       return includer.include(
           context.setParseOptions(context.parseOptions().setAllowMissing(false)), what);
     } catch (ConfigException.IO e) {
-      if (DiskErrors.isCauseOf(e)) {
+      if (DiskErrors.isCausedByDiskError(e)) {
         throw e;
       }
       return includer.include(context, what);

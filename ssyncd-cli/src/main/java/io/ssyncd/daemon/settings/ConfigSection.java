@@ -144,7 +144,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public String string(String key, String fallback) {
     keyRecorder.recordRead(pathOf(key), "text", fallback);
-    return readAndRecord(key, fallback, () -> wrapValue(key).getString("v"));
+    return readAndRecord(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
   @Override
@@ -163,7 +163,7 @@ final class ConfigSection implements KindSettings {
       addProblem(origin, key, "is missing");
       return "";
     }
-    return checkNotEmpty(key, readAndRecord(key, "", () -> wrapValue(key).getString("v")));
+    return checkNotEmpty(key, readAndRecord(key, "", () -> valueAsConfig(key).getString("v")));
   }
 
   /**
@@ -180,14 +180,14 @@ final class ConfigSection implements KindSettings {
   @Override
   public boolean bool(String key, boolean fallback) {
     keyRecorder.recordRead(pathOf(key), "true or false", Boolean.toString(fallback));
-    return readAndRecord(key, fallback, () -> wrapValue(key).getBoolean("v"));
+    return readAndRecord(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
     keyRecorder.recordRead(
         pathOf(key), "number, " + min + " to " + max, Integer.toString(fallback));
-    int number = readAndRecord(key, fallback, () -> wrapValue(key).getInt("v"));
+    int number = readAndRecord(key, fallback, () -> valueAsConfig(key).getInt("v"));
     return checkRange(key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
 
@@ -197,7 +197,7 @@ final class ConfigSection implements KindSettings {
         pathOf(key),
         "size, " + SettingsReference.formatValue(min) + " to " + SettingsReference.formatValue(max),
         SettingsReference.formatValue(fallback));
-    long size = readAndRecord(key, fallback, () -> wrapValue(key).getBytes("v"));
+    long size = readAndRecord(key, fallback, () -> valueAsConfig(key).getBytes("v"));
     return checkRange(
         key,
         size,
@@ -215,7 +215,7 @@ final class ConfigSection implements KindSettings {
             + " to "
             + SettingsReference.formatValue(max),
         SettingsReference.formatValue(fallback));
-    Duration time = readAndRecord(key, fallback, () -> wrapValue(key).getDuration("v"));
+    Duration time = readAndRecord(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
     return checkRange(
         key,
@@ -240,7 +240,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public List<String> strings(String key, List<String> fallback) {
     keyRecorder.recordRead(pathOf(key), "list", String.join(", ", fallback));
-    return readAndRecord(key, fallback, () -> wrapValue(key).getStringList("v"));
+    return readAndRecord(key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
   /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
@@ -301,11 +301,11 @@ final class ConfigSection implements KindSettings {
     }
     for (String key : new TreeSet<>(object.keySet())) {
       if (!known.contains(key)) {
-        String meant =
+        String suggestion =
             SpellingSuggester.closestMatch(key, known)
                 .map(k -> "; did you mean " + k + "?")
                 .orElse("");
-        addProblem(originOf(key), key, "is unknown" + meant);
+        addProblem(originOf(key), key, "is unknown" + suggestion);
       }
     }
   }
@@ -323,7 +323,7 @@ final class ConfigSection implements KindSettings {
     return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
   }
 
-  private Config wrapValue(String key) {
+  private Config valueAsConfig(String key) {
     ConfigValue value = value(key);
     if (value == null) {
       throw new IllegalStateException(key + " was read although it is not set");

@@ -55,7 +55,7 @@ public final class ConfigSource {
     } catch (AccessDeniedException e) {
       throw new SettingsException(List.of(file + ": permission to read the file was denied"));
     } catch (IOException e) {
-      throw new SettingsException(file + ": the file cannot be read: " + ErrorText.of(e), e);
+      throw new SettingsException(file + ": the file cannot be read: " + ErrorText.describe(e), e);
     } catch (ConfigException e) {
       throw toSettingsException(file, e);
     }

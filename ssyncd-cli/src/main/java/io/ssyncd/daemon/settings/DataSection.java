@@ -45,7 +45,7 @@ final class DataSection {
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
     SnapshotRetention keep = readRetention(data.section("keep"));
     checkRetentionTotal(data, keep);
-    Duration away = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
+    Duration maxAbsence = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
     int minFree = readMinFreePercent(data);
     long limit = readBandwidthLimit(data);
     int streams = data.integer("streams", 2, 1, DataConfig.MAX_STREAMS);
@@ -61,17 +61,17 @@ final class DataSection {
               + " cluster.tls");
     }
     data.reportUnknownKeys();
-    return new DataConfig(port, every, keep, away, minFree, limit, streams, sets);
+    return new DataConfig(port, every, keep, maxAbsence, minFree, limit, streams, sets);
   }
 
   private static SnapshotRetention readRetention(ConfigSection keep) {
-    int most = SnapshotRetention.MAX_GENERATIONS;
+    int maxCount = SnapshotRetention.MAX_GENERATIONS;
     SnapshotRetention read =
         new SnapshotRetention(
-            keep.integer("seconds", DEFAULT_RETENTION.seconds(), 0, most),
-            keep.integer("minutes", DEFAULT_RETENTION.minutes(), 0, most),
-            keep.integer("hours", DEFAULT_RETENTION.hours(), 0, most),
-            keep.integer("days", DEFAULT_RETENTION.days(), 0, most));
+            keep.integer("seconds", DEFAULT_RETENTION.seconds(), 0, maxCount),
+            keep.integer("minutes", DEFAULT_RETENTION.minutes(), 0, maxCount),
+            keep.integer("hours", DEFAULT_RETENTION.hours(), 0, maxCount),
+            keep.integer("days", DEFAULT_RETENTION.days(), 0, maxCount));
     keep.reportUnknownKeys();
     return read;
   }
@@ -119,7 +119,8 @@ final class DataSection {
     }
   }
 
-  private static List<Dataset> readDatasets(ConfigSection named, DatasetLocationValidator places) {
+  private static List<Dataset> readDatasets(
+      ConfigSection named, DatasetLocationValidator locationValidator) {
     List<Dataset> sets = new ArrayList<>();
     for (String name : named.names()) {
       if (!Dataset.NAME_PATTERN.matcher(name).matches()) {
@@ -142,7 +143,7 @@ final class DataSection {
                 ? new Dataset(name, Dataset.FileSystem.ZFS, zfs.get(), copies, unreplicated)
                 : new Dataset(
                     name, Dataset.FileSystem.BTRFS, btrfs.orElseThrow(), copies, unreplicated);
-        places.check(dataset, set);
+        locationValidator.check(dataset, set);
         sets.add(dataset);
       }
     }

@@ -62,10 +62,10 @@ final class DatasetLocationValidator {
   }
 
   private boolean reserveZfsName(ConfigSection section, String key, String name) {
-    Optional<String> objection = findNameProblem(name);
-    objection.ifPresentOrElse(
+    Optional<String> problem = findNameProblem(name);
+    problem.ifPresentOrElse(
         why -> section.wrong(key, why), () -> datasets.put(section.qualifiedName(key), name));
-    return objection.isEmpty();
+    return problem.isEmpty();
   }
 
   private Optional<String> findNameProblem(String name) {

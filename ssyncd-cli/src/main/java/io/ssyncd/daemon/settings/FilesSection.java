@@ -26,7 +26,7 @@ final class FilesSection {
   private static final int MAX_PATTERN_LENGTH = 1024;
 
   private final @Nullable LogConfig log;
-  private final ReplicatedPathValidator places;
+  private final ReplicatedPathValidator pathValidator;
   private final List<Warning> warnings;
 
   /**
@@ -36,9 +36,10 @@ final class FilesSection {
    *     already been recorded as an error
    * @param warnings receives warnings about valid but risky settings
    */
-  FilesSection(@Nullable LogConfig log, ReplicatedPathValidator places, List<Warning> warnings) {
+  FilesSection(
+      @Nullable LogConfig log, ReplicatedPathValidator pathValidator, List<Warning> warnings) {
     this.log = log;
-    this.places = places;
+    this.pathValidator = pathValidator;
     this.warnings = warnings;
   }
 
@@ -91,13 +92,15 @@ final class FilesSection {
     List<String> check = readCommand(set, "check", heldLocally, programs);
     List<String> reload = readCommand(set, "reload", heldLocally, programs);
     if (named) {
-      places.reserveFileSetPath(name, path, programs).ifPresent(why -> set.wrong("path", why));
+      pathValidator
+          .reserveFileSetPath(name, path, programs)
+          .ifPresent(why -> set.wrong("path", why));
     }
     String collect = set.string("collect", "auto");
     if (!Set.of("auto", "by-hand").contains(collect)) {
       set.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
-    List<String> only = readOnlyKeyPatterns(set);
+    List<String> only = readIncludePatterns(set);
     List<String> exclude = readExcludePatterns(set, path);
     Duration settle =
         set.duration(
@@ -170,7 +173,7 @@ final class FilesSection {
     return command;
   }
 
-  private static List<String> readOnlyKeyPatterns(ConfigSection set) {
+  private static List<String> readIncludePatterns(ConfigSection set) {
     List<String> only = set.strings("only", List.of());
     if (set.isEmptyList("only")) {
       set.wrong("only", "is empty; remove this key to replicate the whole directory");

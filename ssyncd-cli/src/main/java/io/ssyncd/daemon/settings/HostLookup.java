@@ -32,9 +32,10 @@ public final class HostLookup {
    */
   private static final Map<String, HostLookup> RUNNING = new ConcurrentHashMap<>();
 
-  private final CompletableFuture<Optional<InetAddress>> answer = new CompletableFuture<>();
+  private final CompletableFuture<Optional<InetAddress>> resolvedAddress =
+      new CompletableFuture<>();
   private final CompletableFuture<Result> result =
-      answer
+      resolvedAddress
           .thenApply(Result::finished)
           .completeOnTimeout(Result.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
@@ -76,11 +77,11 @@ public final class HostLookup {
 
   private void resolve(String host) {
     try {
-      answer.complete(Optional.of(InetAddress.getByName(host)));
+      resolvedAddress.complete(Optional.of(InetAddress.getByName(host)));
     } catch (UnknownHostException e) {
-      answer.complete(Optional.empty());
+      resolvedAddress.complete(Optional.empty());
     } catch (RuntimeException e) {
-      answer.completeExceptionally(e);
+      resolvedAddress.completeExceptionally(e);
     } finally {
       RUNNING.remove(host);
     }
@@ -93,6 +94,6 @@ public final class HostLookup {
 
   /** Blocks until the lookup completes, however long the resolver takes. */
   Result awaitWithoutTimeout() {
-    return Result.finished(answer.join());
+    return Result.finished(resolvedAddress.join());
   }
 }

@@ -51,15 +51,25 @@ public record Settings(
   public Settings {
     kinds = List.copyOf(kinds);
     warnings = List.copyOf(warnings);
-    SortedMap<String, String> its = new TreeMap<>();
-    values.forEach((key, value) -> its.put(key.replaceFirst("^ssyncd\\.", ""), value));
-    values = Collections.unmodifiableSortedMap(its);
+    SortedMap<String, String> unprefixedValues = new TreeMap<>();
+    values.forEach((key, value) -> unprefixedValues.put(key.replaceFirst("^ssyncd\\.", ""), value));
+    values = Collections.unmodifiableSortedMap(unprefixedValues);
   }
 
   /** Returns a copy with the given node configuration and warnings. */
-  public Settings with(NodeConfig other, List<Warning> instead) {
+  public Settings with(NodeConfig other, List<Warning> newWarnings) {
     return new Settings(
-        other, minFreeBytes, control, kinds, hooks, metrics, legacy, files, data, instead, values);
+        other,
+        minFreeBytes,
+        control,
+        kinds,
+        hooks,
+        metrics,
+        legacy,
+        files,
+        data,
+        newWarnings,
+        values);
   }
 
   /**

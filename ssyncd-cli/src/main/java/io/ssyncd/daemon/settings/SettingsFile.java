@@ -108,11 +108,11 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void recordRequestedKeys(ConfigObject file, ConfigKeyRecorder asked) {
+  static void recordRequestedKeys(ConfigObject file, ConfigKeyRecorder keyRecorder) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
         reader.readSettings(
-            ConfigSection.root(file, file, reader.problems, asked, reader.values)
+            ConfigSection.root(file, file, reader.problems, keyRecorder, reader.values)
                 .section("ssyncd"));
   }
 
@@ -163,12 +163,13 @@ public final class SettingsFile {
     Optional<List<FileSet>> sets = Optional.empty();
     Optional<DataConfig> datasets = Optional.empty();
     if (files.present() || data.present()) {
-      ReplicatedPathValidator places = allowedSetLocations(ssyncd, dataDir, log, hooks, endpoints);
+      ReplicatedPathValidator pathValidator =
+          createPathValidator(ssyncd, dataDir, log, hooks, endpoints);
       if (files.present()) {
-        sets = Optional.of(new FilesSection(log.orElse(null), places, warnings).read(files));
+        sets = Optional.of(new FilesSection(log.orElse(null), pathValidator, warnings).read(files));
       }
       if (data.present()) {
-        datasets = Optional.of(DataSection.read(data, log.orElse(null), places));
+        datasets = Optional.of(DataSection.read(data, log.orElse(null), pathValidator));
       }
     }
     ssyncd.reportUnknownKeys();
@@ -183,7 +184,7 @@ public final class SettingsFile {
     }
     if (!logConfig.self().witness()) {
       warnings.addAll(notEnabled);
-      endpoints.forEach(its -> warnings.addAll(its.objections()));
+      endpoints.forEach(factory -> warnings.addAll(factory.objections()));
     }
     NodeConfig nodeConfig =
         new NodeConfig(
@@ -214,22 +215,23 @@ public final class SettingsFile {
    * Creates the validator for the paths of file sets and datasets. Those paths must not contain the
    * daemon's configuration, keys, data directory or any program that the daemon runs.
    */
-  private ReplicatedPathValidator allowedSetLocations(
+  private ReplicatedPathValidator createPathValidator(
       ConfigSection ssyncd,
       Path dataDir,
       Optional<LogConfig> log,
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
-    ReplicatedPathValidator places =
+    ReplicatedPathValidator pathValidator =
         new ReplicatedPathValidator(dataDir).protect("the configuration file", file);
-    log.ifPresent(places::protect);
+    log.ifPresent(pathValidator::protect);
     ConfigSection cluster = ssyncd.section("cluster");
     if (cluster.has("key-file")) {
-      places.protect("cluster.key-file", cluster.path("key-file", ""));
+      pathValidator.protect("cluster.key-file", cluster.path("key-file", ""));
     }
     hooks
         .commands()
-        .forEach((on, run) -> places.protect("hooks." + on.configKey(), Path.of(run.get(0))));
+        .forEach(
+            (on, run) -> pathValidator.protect("hooks." + on.configKey(), Path.of(run.get(0))));
     for (EndpointFactory endpoint : endpoints) {
       endpoint
           .files()
@@ -237,17 +239,17 @@ public final class SettingsFile {
               (name, at) -> {
                 Path program = Path.of(at);
                 if (Files.isRegularFile(program) && Files.isExecutable(program)) {
-                  places.protect(name, program);
+                  pathValidator.protect(name, program);
                 }
               });
     }
-    return places;
+    return pathValidator;
   }
 
   private static <T> Map<Kind, T> mapByKind(
-      SortedMap<Kind, KindSection> kinds, Function<KindSection, T> what) {
+      SortedMap<Kind, KindSection> kinds, Function<KindSection, T> getter) {
     Map<Kind, T> each = new TreeMap<>();
-    kinds.forEach((kind, section) -> each.put(kind, what.apply(section)));
+    kinds.forEach((kind, section) -> each.put(kind, getter.apply(section)));
     return each;
   }
 

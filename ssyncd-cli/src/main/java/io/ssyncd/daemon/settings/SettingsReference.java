@@ -39,16 +39,16 @@ public final class SettingsReference {
 
   /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
-    Map<String, ConfigKeyRecorder.KeySpec> asked = requestedKeys();
-    asked.putAll(SettingTypeOverrides.all());
+    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = requestedKeys();
+    keySpecs.putAll(SettingTypeOverrides.all());
     List<Setting> all = new ArrayList<>();
     SettingDescriptions.all()
         .forEach(
             (path, text) -> {
-              ConfigKeyRecorder.KeySpec how = asked.get(path);
-              if (how != null) {
-                String type = how.type().isEmpty() ? "text" : how.type();
-                all.add(new Setting(path, type, how.fallback(), how.required(), text));
+              ConfigKeyRecorder.KeySpec spec = keySpecs.get(path);
+              if (spec != null) {
+                String type = spec.type().isEmpty() ? "text" : spec.type();
+                all.add(new Setting(path, type, spec.fallback(), spec.required(), text));
               }
             });
     return all;
@@ -65,10 +65,11 @@ public final class SettingsReference {
       file = file.withValue("ssyncd." + kind.word(), sampleSection(kind));
     }
     SettingsFile.recordRequestedKeys(file.root(), keys);
-    Map<String, ConfigKeyRecorder.KeySpec> asked = new java.util.TreeMap<>();
-    keys.leafKeys().forEach((path, how) -> asked.put(path.replaceFirst("^ssyncd\\.", ""), how));
-    asked.remove("ssyncd");
-    return asked;
+    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
+    keys.leafKeys()
+        .forEach((path, spec) -> keySpecs.put(path.replaceFirst("^ssyncd\\.", ""), spec));
+    keySpecs.remove("ssyncd");
+    return keySpecs;
   }
 
   /**
@@ -99,12 +100,12 @@ public final class SettingsReference {
         .sorted(Comparator.comparingInt(key -> key.getValue().origin().lineNumber()))
         .forEach(
             key -> {
-              String its = path + "." + key.getKey();
+              String keyPath = path + "." + key.getKey();
               if (key.getValue() instanceof ConfigObject inner) {
-                collectDescriptions(its, inner, texts);
+                collectDescriptions(keyPath, inner, texts);
               } else {
                 texts.put(
-                    its,
+                    keyPath,
                     key.getValue().origin().comments().stream()
                         .map(String::strip)
                         .collect(Collectors.joining(" ")));

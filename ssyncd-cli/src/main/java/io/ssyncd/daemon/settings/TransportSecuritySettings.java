@@ -159,7 +159,7 @@ final class TransportSecuritySettings {
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
   private static void abortOnDiskError(Exception e) {
-    if (DiskErrors.isCauseOf(e)) {
+    if (DiskErrors.isCausedByDiskError(e)) {
       throw new UncheckedIOException(e.getMessage(), new IOException(e));
     }
   }

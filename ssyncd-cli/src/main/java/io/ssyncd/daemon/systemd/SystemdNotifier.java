@@ -71,7 +71,7 @@ public final class SystemdNotifier implements AutoCloseable {
   private final Duration pollInterval;
   private final boolean watchdogEnabled;
   private final ScheduledThreadPoolExecutor thread;
-  private final long begunNanos = System.nanoTime();
+  private final long startNanos = System.nanoTime();
   private volatile Supplier<Report> report = () -> Report.starting("starting");
 
   // The following fields are accessed only by the notifier thread.
@@ -83,8 +83,11 @@ public final class SystemdNotifier implements AutoCloseable {
   private SystemdNotifier(@Nullable NotifySocket socket, @Nullable Duration watchdog) {
     this.socket = socket;
     this.watchdogEnabled = watchdog != null;
-    Duration often = watchdog == null ? READY_POLL_INTERVAL : watchdog.dividedBy(4);
-    this.pollInterval = often.compareTo(READY_POLL_INTERVAL) < 0 ? often : READY_POLL_INTERVAL;
+    Duration watchdogInterval = watchdog == null ? READY_POLL_INTERVAL : watchdog.dividedBy(4);
+    this.pollInterval =
+        watchdogInterval.compareTo(READY_POLL_INTERVAL) < 0
+            ? watchdogInterval
+            : READY_POLL_INTERVAL;
     this.thread = new ScheduledThreadPoolExecutor(1, Threads.daemonFactory("ssyncd-systemd"));
     thread.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
   }
@@ -105,14 +108,14 @@ public final class SystemdNotifier implements AutoCloseable {
         log.error(
             "Cannot open systemd's notification socket, so systemd will not learn that the daemon"
                 + " has started: {}",
-            ErrorText.of(e));
+            ErrorText.describe(e));
       }
     }
-    SystemdNotifier begun = new SystemdNotifier(socket, watchdogTimeout(environment));
+    SystemdNotifier notifier = new SystemdNotifier(socket, watchdogTimeout(environment));
     if (socket != null) {
-      begun.thread.execute(begun::pollStatus);
+      notifier.thread.execute(notifier::pollStatus);
     }
-    return begun;
+    return notifier;
   }
 
   /** Returns systemd's watchdog timeout for this process, or null if the watchdog is disabled. */
@@ -162,7 +165,7 @@ public final class SystemdNotifier implements AutoCloseable {
     List<String> assignments = new ArrayList<>();
     if (now.ready() && !ready) {
       assignments.add("READY=1");
-    } else if (!ready && System.nanoTime() - begunNanos < MAX_STARTUP_TIME.toNanos()) {
+    } else if (!ready && System.nanoTime() - startNanos < MAX_STARTUP_TIME.toNanos()) {
       assignments.add(
           "EXTEND_TIMEOUT_USEC="
               + TimeUnit.NANOSECONDS.toMicros(START_TIMEOUT_EXTENSION.toNanos()));
@@ -193,7 +196,8 @@ public final class SystemdNotifier implements AutoCloseable {
     } catch (IOException e) {
       if (!failure.equals(e.toString())) {
         failure = e.toString();
-        log.warn("Cannot send a status or watchdog notification to systemd: {}", ErrorText.of(e));
+        log.warn(
+            "Cannot send a status or watchdog notification to systemd: {}", ErrorText.describe(e));
       }
       return false;
     }

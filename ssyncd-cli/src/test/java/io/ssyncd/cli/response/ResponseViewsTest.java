@@ -18,12 +18,12 @@ class ResponseViewsTest {
     StatusResponse status = new StatusResponse(json("{}"));
     assertThat(status.leader()).isEmpty();
     assertThat(status.term()).isZero();
-    assertThat(status.quorum()).isFalse();
+    assertThat(status.hasQuorum()).isFalse();
     assertThat(status.stateSince()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
     assertThat(status.standbySyncs()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
-    assertThat(status.keepalived().vip()).isEqualTo("unwatched");
+    assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
     assertThat(status.sinkAt(3).hasLastError()).isFalse();
   }
 
@@ -32,7 +32,7 @@ class ResponseViewsTest {
     MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
     assertThat(member.voter()).isTrue();
     assertThat(member.hasReadiness()).isFalse();
-    assertThat(member.readiness().subjects()).isEmpty();
+    assertThat(member.readiness().components()).isEmpty();
     assertThat(member.state()).isEqualTo("-");
     assertThat(member.lagMs()).isEmpty();
   }
@@ -57,7 +57,7 @@ class ResponseViewsTest {
 
   @Test
   void mapsKeepDocumentOrder() throws IOException {
-    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).emptied())
+    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedCounts())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }
 }

@@ -43,13 +43,13 @@ class ControlClientTest {
   void timesOutWhenTheDaemonStallsMidResponse() throws Exception {
     Path path = dir.resolve("s.sock");
     try (ServerSocketChannel server = listening(path)) {
-      List<SocketChannel> kept = new ArrayList<>();
+      List<SocketChannel> openClients = new ArrayList<>();
       Thread daemon =
           new Thread(
               () -> {
                 try {
                   SocketChannel client = server.accept();
-                  kept.add(client);
+                  openClients.add(client);
                   client.write(ByteBuffer.wrap("{\"item\":{}}\n".getBytes(StandardCharsets.UTF_8)));
                 } catch (java.io.IOException e) {
                   throw new java.io.UncheckedIOException(e);
@@ -58,7 +58,7 @@ class ControlClientTest {
       daemon.start();
       assertThat(failure(path).exitCode()).isEqualTo(ExitCode.TRY_AGAIN);
       daemon.join();
-      for (SocketChannel client : kept) {
+      for (SocketChannel client : openClients) {
         client.close();
       }
     }
@@ -77,19 +77,19 @@ class ControlClientTest {
               () -> {
                 try (SocketChannel client = server.accept()) {
                   client.read(ByteBuffer.allocate(1024));
-                  String answer = "{\"exit\":75,\"error\":\"it says\\u001b[2J\\nand more\"}\n";
-                  client.write(ByteBuffer.wrap(answer.getBytes(StandardCharsets.UTF_8)));
+                  String response = "{\"exit\":75,\"error\":\"it says\\u001b[2J\\nand more\"}\n";
+                  client.write(ByteBuffer.wrap(response.getBytes(StandardCharsets.UTF_8)));
                 } catch (java.io.IOException e) {
                   throw new java.io.UncheckedIOException(e);
                 }
               });
       daemon.start();
-      ByteArrayOutputStream said = new ByteArrayOutputStream();
-      PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
+      ByteArrayOutputStream output = new ByteArrayOutputStream();
+      PrintStream err = new PrintStream(output, true, StandardCharsets.UTF_8);
       assertThat(Main.run(err, err, "--socket", path.toString(), "members"))
           .isEqualTo(ExitCode.TRY_AGAIN);
       daemon.join();
-      assertThat(said.toString(StandardCharsets.UTF_8))
+      assertThat(output.toString(StandardCharsets.UTF_8))
           .isEqualTo("ssyncdctl: it says\\x1b[2J\nand more\n");
     }
   }

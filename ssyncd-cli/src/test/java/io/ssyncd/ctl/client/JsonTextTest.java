@@ -26,10 +26,10 @@ class JsonTextTest {
 
   @Test
   void controlCharactersBeyondAsciiAreEscaped() throws IOException {
-    String foreign = "a\u007f\u009b1m\u00e9";
-    String text = JsonText.serialize(JsonNodeFactory.instance.objectNode().put("key", foreign));
+    String untrusted = "a\u007f\u009b1m\u00e9";
+    String text = JsonText.serialize(JsonNodeFactory.instance.objectNode().put("key", untrusted));
     assertThat(text).isEqualTo("{\"key\":\"a\\u007F\\u009B1m\u00e9\"}");
-    assertThat(JsonText.parse(text).path("key").asText()).isEqualTo(foreign);
+    assertThat(JsonText.parse(text).path("key").asText()).isEqualTo(untrusted);
   }
 
   @Test

@@ -17,13 +17,13 @@ class ImportProgressPrinterTest {
   @Test
   @Timeout(value = 8, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void interruptReturnsImmediatelyIfImportHasNotStarted() {
-    ByteArrayOutputStream said = new ByteArrayOutputStream();
-    PrintStream out = new PrintStream(said, true, StandardCharsets.UTF_8);
+    ByteArrayOutputStream output = new ByteArrayOutputStream();
+    PrintStream out = new PrintStream(output, true, StandardCharsets.UTF_8);
     try (ImportProgressPrinter text =
         new ImportProgressPrinter(new Main(out, out, Terminal.current()).context())) {
       text.stopImportOnShutdown();
     }
-    assertThat(said.size()).isZero();
+    assertThat(output.size()).isZero();
   }
 
   @Test

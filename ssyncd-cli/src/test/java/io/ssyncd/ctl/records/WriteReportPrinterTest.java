@@ -43,7 +43,7 @@ class WriteReportPrinterTest {
         .noneMatch(line -> line.contains("would"));
   }
 
-  private static List<String> oldLines(String errors) throws Exception {
+  private static List<String> legacyLines(String errors) throws Exception {
     ObjectMapper mapper = new ObjectMapper();
     String json = "{'result':'partial','scopes':[{'kind':'http'}]," + errors + "}";
     return WriteReportPrinter.legacyResultLines(
@@ -54,15 +54,15 @@ class WriteReportPrinterTest {
 
   @Test
   void attributesErrorsToKindsWhateverTheirWording() throws Exception {
-    assertThat(oldLines("'errors':['http is not the cause'],'errorsByKind':{'nft':1}"))
+    assertThat(legacyLines("'errors':['http is not the cause'],'errorsByKind':{'nft':1}"))
         .containsExactly("http session data written correclty", "error writing nft data");
   }
 
   @Test
   void anErrorWithoutAKindFailsEveryKind() throws Exception {
-    assertThat(oldLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
+    assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
-    assertThat(oldLines("'errors':['from a 1.0.0 daemon']"))
+    assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))
         .containsExactly("error writing http session data");
   }
 }

@@ -37,9 +37,19 @@ class LegacyOutputTest {
 
   @Test
   void startHttpPrintsServiceStartOnlyForFirstFarm() throws Exception {
-    assertThat(stdout((request, reply) -> reply.sendResult(0, first(true)), "start", "http", "f1"))
-        .isEqualTo(captured("start http f1", 0));
-    assertThat(stdout((request, reply) -> reply.sendResult(0, first(false)), "start", "http", "f2"))
+    assertThat(
+            stdout(
+                (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true)),
+                "start",
+                "http",
+                "f1"))
+        .isEqualTo(capturedStdout("start http f1", 0));
+    assertThat(
+            stdout(
+                (request, reply) -> reply.sendResult(0, resultWithFirstFlag(false)),
+                "start",
+                "http",
+                "f2"))
         .isEqualTo("http farm added\n");
   }
 
@@ -64,7 +74,7 @@ class LegacyOutputTest {
                 },
                 "show",
                 "http"))
-        .isEqualTo(captured("show http", 0));
+        .isEqualTo(capturedStdout("show http", 0));
   }
 
   @Test
@@ -98,7 +108,7 @@ class LegacyOutputTest {
                 },
                 "count",
                 "http"))
-        .isEqualTo(captured("count http", 0));
+        .isEqualTo(capturedStdout("count http", 0));
   }
 
   @Test
@@ -108,27 +118,31 @@ class LegacyOutputTest {
                 (request, reply) -> reply.sendResult(0, empty().put("mode", "master")),
                 "show",
                 "mode"))
-        .isEqualTo(captured("show mode", 0));
+        .isEqualTo(capturedStdout("show mode", 0));
   }
 
   @Test
   void commandsWithEmptyResultMatchLegacyOutput() throws Exception {
-    ControlRequestDispatcher done = (request, reply) -> reply.sendResult(0, first(true));
-    assertThat(stdout(done, "start", "recent")).isEqualTo(captured("start recent", 0));
-    assertThat(stdout(done, "clear", "http", "--yes")).isEqualTo(captured("clear http", 0));
-    assertThat(stdout(done, "clear", "recent", "--yes")).isEqualTo(captured("clear recent", 0));
-    assertThat(stdout(done, "show", "recent")).isEqualTo(captured("show recent", 0));
-    assertThat(stdout(done, "count", "recent")).isEqualTo(captured("count recent", 0));
+    ControlRequestDispatcher done =
+        (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true));
+    assertThat(stdout(done, "start", "recent")).isEqualTo(capturedStdout("start recent", 0));
+    assertThat(stdout(done, "clear", "http", "--yes")).isEqualTo(capturedStdout("clear http", 0));
+    assertThat(stdout(done, "clear", "recent", "--yes"))
+        .isEqualTo(capturedStdout("clear recent", 0));
+    assertThat(stdout(done, "show", "recent")).isEqualTo(capturedStdout("show recent", 0));
+    assertThat(stdout(done, "count", "recent")).isEqualTo(capturedStdout("count recent", 0));
     assertThat(stdout(done, "quit")).isEmpty();
   }
 
   @Test
   void stopMatchesLegacyOutput() throws Exception {
-    ControlRequestDispatcher ran = (request, reply) -> reply.sendResult(0, first(false));
-    ControlRequestDispatcher none = (request, reply) -> reply.sendResult(0, first(true));
-    assertThat(stdout(ran, "stop", "recent")).isEqualTo(captured("stop recent", 0));
-    assertThat(stdout(none, "stop", "recent")).isEqualTo(captured("stop recent", 1));
-    assertThat(stdout(ran, "stop", "http", "f1")).isEqualTo(captured("stop http f1", 0));
+    ControlRequestDispatcher ran =
+        (request, reply) -> reply.sendResult(0, resultWithFirstFlag(false));
+    ControlRequestDispatcher none =
+        (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true));
+    assertThat(stdout(ran, "stop", "recent")).isEqualTo(capturedStdout("stop recent", 0));
+    assertThat(stdout(none, "stop", "recent")).isEqualTo(capturedStdout("stop recent", 1));
+    assertThat(stdout(ran, "stop", "http", "f1")).isEqualTo(capturedStdout("stop http f1", 0));
     assertThat(stdout(none, "stop", "http", "f1")).isEqualTo("http sync service not running\n\n");
   }
 
@@ -148,8 +162,8 @@ class LegacyOutputTest {
         (request, reply) -> reply.sendResult(0, empty().put("result", "ok"));
     ControlRequestDispatcher bad =
         (request, reply) -> reply.sendResult(ExitCode.REFUSED, empty().put("result", "refused"));
-    assertThat(stdout(good, "write", "http")).isEqualTo(captured("write http", 0));
-    assertThat(stdout(good, "write", "recent")).isEqualTo(captured("write recent", 0));
+    assertThat(stdout(good, "write", "http")).isEqualTo(capturedStdout("write http", 0));
+    assertThat(stdout(good, "write", "recent")).isEqualTo(capturedStdout("write recent", 0));
     assertThat(stdout(bad, "write", "http")).isEqualTo("error writing http session data\n");
     assertThat(stdout(bad, "write", "recent", "table", "T"))
         .isEqualTo("writing dataerror writing recent data\n");
@@ -235,17 +249,17 @@ class LegacyOutputTest {
 
   @Test
   void showCountWriteAndClearAcceptTheSameTableArguments() throws Exception {
-    for (String verb : List.of("show", "count", "clear", "write")) {
-      List<String> asked = new ArrayList<>();
+    for (String command : List.of("show", "count", "clear", "write")) {
+      List<String> requestedScopes = new ArrayList<>();
       ControlRequestDispatcher daemon =
           (request, reply) -> {
-            asked.add(request.path("scope").asText());
+            requestedScopes.add(request.path("scope").asText());
             reply.sendResult(ExitCode.OK, empty().put("result", "ok"));
           };
-      stdout(daemon, verb, "recent", "table", "T1");
-      stdout(daemon, verb, "recent", "T1");
-      stdout(daemon, verb, "http", "f1");
-      assertThat(asked).as(verb).containsExactly("T1", "T1", "f1");
+      stdout(daemon, command, "recent", "table", "T1");
+      stdout(daemon, command, "recent", "T1");
+      stdout(daemon, command, "http", "f1");
+      assertThat(requestedScopes).as(command).containsExactly("T1", "T1", "f1");
     }
   }
 
@@ -273,7 +287,7 @@ class LegacyOutputTest {
   @Test
   void printsReadableMessagesInsteadOfLegacyOutputOnATerminal() throws Exception {
     ControlRequestDispatcher done =
-        (request, reply) -> reply.sendResult(0, first(true).put("result", "ok"));
+        (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true).put("result", "ok"));
     assertThat(terminalOutput(done, "start", "http", "f1"))
         .isEqualTo("Started replicating farm f1.\n");
     assertThat(terminalOutput(done, "start", "recent"))
@@ -291,16 +305,16 @@ class LegacyOutputTest {
   /**
    * Runs ssyncdctl as if on a terminal and returns its combined standard output and standard error.
    */
-  private String terminalOutput(ControlRequestDispatcher daemon, String... verb)
+  private String terminalOutput(ControlRequestDispatcher daemon, String... command)
       throws IOException {
     ByteArrayOutputStream both = new ByteArrayOutputStream();
-    run(Terminal.of("12", Map.of()), daemon, both, both, verb);
+    run(Terminal.parse("12", Map.of()), daemon, both, both, command);
     return both.toString(StandardCharsets.UTF_8);
   }
 
-  private String stdout(ControlRequestDispatcher daemon, String... verb) throws IOException {
+  private String stdout(ControlRequestDispatcher daemon, String... command) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    run(Terminal.current(), daemon, out, new ByteArrayOutputStream(), verb);
+    run(Terminal.current(), daemon, out, new ByteArrayOutputStream(), command);
     return out.toString(StandardCharsets.ISO_8859_1);
   }
 
@@ -309,17 +323,17 @@ class LegacyOutputTest {
       ControlRequestDispatcher daemon,
       ByteArrayOutputStream out,
       ByteArrayOutputStream err,
-      String... verb)
+      String... command)
       throws IOException {
     Path path = dir.resolve("s.sock");
     try (ControlSocket socket =
         new ControlSocket(
             path, PosixFilePermissions.fromString("rw-------"), Optional.empty(), daemon)) {
       socket.start();
-      String[] args = new String[verb.length + 2];
+      String[] args = new String[command.length + 2];
       args[0] = "--socket";
       args[1] = path.toString();
-      System.arraycopy(verb, 0, args, 2, verb.length);
+      System.arraycopy(command, 0, args, 2, command.length);
       run(terminal, out, err, args);
     }
   }
@@ -333,7 +347,7 @@ class LegacyOutputTest {
         args);
   }
 
-  private static ObjectNode first(boolean first) {
+  private static ObjectNode resultWithFirstFlag(boolean first) {
     return empty().put("first", first);
   }
 
@@ -345,12 +359,12 @@ class LegacyOutputTest {
    * Returns the standard output that the C++ ssyncdctl printed for the n-th recorded call of a
    * command, counting from 0.
    */
-  private static String captured(String verb, int n) throws IOException {
+  private static String capturedStdout(String command, int n) throws IOException {
     try (InputStream in =
         LegacyOutputTest.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {
       String all = new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8);
       String line =
-          all.lines().filter(l -> l.startsWith(verb + " ")).skip(n).findFirst().orElseThrow();
+          all.lines().filter(l -> l.startsWith(command + " ")).skip(n).findFirst().orElseThrow();
       Matcher captured = CAPTURED.matcher(line);
       assertThat(captured.find()).isTrue();
       return captured.group(2).replace("\\n", "\n").replace("\\t", "\t");

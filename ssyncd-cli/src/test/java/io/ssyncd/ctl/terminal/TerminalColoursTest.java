@@ -8,19 +8,21 @@ import org.junit.jupiter.api.Test;
 class TerminalColoursTest {
   @Test
   void enablesColoursOnTerminalByDefault() {
-    assertThat(wanted("012", Map.of("TERM", "xterm"))).isTrue();
-    assertThat(wanted("012", Map.of("TERM", "xterm", "NO_COLOR", ""))).isTrue();
+    assertThat(isColourEnabled("012", Map.of("TERM", "xterm"))).isTrue();
+    assertThat(isColourEnabled("012", Map.of("TERM", "xterm", "NO_COLOR", ""))).isTrue();
   }
 
   @Test
   void disablesColoursForPipeDumbTerminalOrNoColor() {
-    assertThat(wanted("02", Map.of("TERM", "xterm"))).as("into a file or a pipe").isFalse();
-    assertThat(wanted("012", Map.of("TERM", "xterm", "NO_COLOR", "1"))).isFalse();
-    assertThat(wanted("012", Map.of("TERM", "dumb"))).isFalse();
-    assertThat(wanted("012", Map.of())).isFalse();
+    assertThat(isColourEnabled("02", Map.of("TERM", "xterm")))
+        .as("into a file or a pipe")
+        .isFalse();
+    assertThat(isColourEnabled("012", Map.of("TERM", "xterm", "NO_COLOR", "1"))).isFalse();
+    assertThat(isColourEnabled("012", Map.of("TERM", "dumb"))).isFalse();
+    assertThat(isColourEnabled("012", Map.of())).isFalse();
   }
 
-  private static boolean wanted(String streams, Map<String, String> environment) {
-    return TerminalColours.isColourEnabled(Terminal.of(streams, environment), environment);
+  private static boolean isColourEnabled(String streams, Map<String, String> environment) {
+    return TerminalColours.isColourEnabled(Terminal.parse(streams, environment), environment);
   }
 }

@@ -51,7 +51,7 @@ class DatasetTextTest {
   @Test
   void statusShowsTheAgeOfEachReplica() throws IOException {
     assertThat(
-            StatusText.of(
+            StatusText.format(
                 new DaemonResponse(0, (ObjectNode) JsonText.parse("{\"data\": " + SETS + "}")),
                 Instant.EPOCH,
                 10,

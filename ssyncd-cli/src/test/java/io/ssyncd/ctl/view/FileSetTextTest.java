@@ -101,16 +101,17 @@ class FileSetTextTest {
       })
   void summarizesEachPublishResultInOneSentence(String result, String why, String text)
       throws Exception {
-    assertThat(published(result, why, 7)).startsWith(text);
+    assertThat(formatPublishResult(result, why, 7)).startsWith(text);
   }
 
   @Test
   void rollbackOfFirstVersionReportsThatNoEarlierVersionExists() throws Exception {
-    assertThat(published("back", "lb2: reload failed", 0))
+    assertThat(formatPublishResult("back", "lb2: reload failed", 0))
         .startsWith("ROLLED BACK: lb2: reload failed. No earlier version exists");
   }
 
-  private static String published(String result, @Nullable String why, long base) throws Exception {
+  private static String formatPublishResult(String result, @Nullable String why, long base)
+      throws Exception {
     JsonNode end =
         json(
             "{'set': 'web', 'number': 9, 'base': "

@@ -34,7 +34,7 @@ class LayoutsTest {
   private static final String EVIL = "shop\u001b[2J\u202e\n";
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
-  private static ObjectNode healthy(int members, int farms) {
+  private static ObjectNode healthyStatus(int members, int farms) {
     ObjectNode status = JSON.objectNode();
     status.put("version", 1).put("node", "lb1").put("role", "leader").put("state", "INGESTING");
     status.put("at", NOW.toString());
@@ -92,8 +92,8 @@ class LayoutsTest {
   }
 
   /** Returns a status document with the longest possible names and the largest possible numbers. */
-  private static ObjectNode extreme() {
-    ObjectNode status = healthy(25, 40);
+  private static ObjectNode extremeStatus() {
+    ObjectNode status = healthyStatus(25, 40);
     status.put("node", LONG).put("leader", LONG).put("inSync", false);
     status.put("term", Long.MAX_VALUE).put("epoch", Long.MAX_VALUE);
     status.put("appliedIndex", Long.MAX_VALUE);
@@ -138,7 +138,7 @@ class LayoutsTest {
   }
 
   private static String text(ObjectNode status, int exit) {
-    return StatusText.of(new DaemonResponse(exit, status), NOW, 10, Verbosity.NORMAL);
+    return StatusText.format(new DaemonResponse(exit, status), NOW, 10, Verbosity.NORMAL);
   }
 
   private static ObjectNode member(ObjectNode status, int index) {
@@ -149,15 +149,16 @@ class LayoutsTest {
    * Returns the status of a healthy cluster whose three members all report that they are ready to
    * take over.
    */
-  private static ObjectNode ready() {
-    ObjectNode status = healthy(3, 1);
+  private static ObjectNode readyStatus() {
+    ObjectNode status = healthyStatus(3, 1);
     for (int i = 0; i < 3; i++) {
       member(status, i).putObject("readiness").put("state", "ready").putArray("subjects");
     }
     return status;
   }
 
-  private static ObjectNode problem(ObjectNode status, int index, String subject, String impact) {
+  private static ObjectNode addReadinessProblem(
+      ObjectNode status, int index, String subject, String impact) {
     ObjectNode readiness = member(status, index).withObject("readiness").put("state", "not-ready");
     return readiness
         .withArray("subjects")
@@ -167,29 +168,29 @@ class LayoutsTest {
   }
 
   private static String headline(ObjectNode status, int exit) {
-    return StatusHeadline.of(new DaemonResponse(exit, status));
+    return StatusHeadline.format(new DaemonResponse(exit, status));
   }
 
   @Test
   void headlinePromisesLosslessFailoverOnlyWhenAllMembersAreReady() {
-    assertThat(headline(ready(), ExitCode.OK)).contains("lose nothing");
-    assertThat(headline(healthy(2, 0), ExitCode.OK)).contains("too small");
-    assertThat(headline(healthy(3, 0), ExitCode.OK)).contains("does not report readiness");
-    ObjectNode planned = ready();
-    problem(planned, 1, "http f1", "state-lost").put("deliberate", true);
+    assertThat(headline(readyStatus(), ExitCode.OK)).contains("lose nothing");
+    assertThat(headline(healthyStatus(2, 0), ExitCode.OK)).contains("too small");
+    assertThat(headline(healthyStatus(3, 0), ExitCode.OK)).contains("does not report readiness");
+    ObjectNode planned = readyStatus();
+    addReadinessProblem(planned, 1, "http f1", "state-lost").put("deliberate", true);
     assertThat(headline(planned, ExitCode.OK)).contains("known costs");
   }
 
   @Test
   void degradedHeadlineDistinguishesOutageFromLostStickiness() {
-    ObjectNode status = ready();
-    problem(status, 1, "http f1", "state-lost");
+    ObjectNode status = readyStatus();
+    addReadinessProblem(status, 1, "http f1", "state-lost");
     assertThat(headline(status, ExitCode.DEGRADED))
         .startsWith("DEGRADED: A failover to lb2 would move some clients")
         .contains("Ready to take over: lb3.");
-    problem(status, 1, "nft", "outage");
+    addReadinessProblem(status, 1, "nft", "outage");
     assertThat(headline(status, ExitCode.DEGRADED)).contains("lb2 would make client requests fail");
-    problem(status, 1, "maintenance", "outage");
+    addReadinessProblem(status, 1, "maintenance", "outage");
     member(status, 2).put("reachable", false);
     assertThat(headline(status, ExitCode.DEGRADED))
         .contains("lb2 is in maintenance mode", "lb3 is unreachable", "another failure")
@@ -198,7 +199,7 @@ class LayoutsTest {
 
   @Test
   void noQuorumHeadlineDistinguishesBlockedPortFromMissingVoters() {
-    ObjectNode status = ready().put("quorum", false);
+    ObjectNode status = readyStatus().put("quorum", false);
     assertThat(headline(status, ExitCode.NO_QUORUM))
         .startsWith("NO QUORUM")
         .contains("cluster port");
@@ -209,7 +210,7 @@ class LayoutsTest {
 
   @Test
   void standbyWithStrictGateShowsVipHolderAndHidesExpectedVrrpFault() {
-    ObjectNode status = ready().put("node", "lb2");
+    ObjectNode status = readyStatus().put("node", "lb2");
     member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
     ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
     keepalived.put("track", -254).put("trackWhy", "another member leads");
@@ -225,13 +226,13 @@ class LayoutsTest {
   @Test
   void longAddressesAreNotCut() {
     String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
-    assertThat(MembersText.of(new ClusterView(extreme()).members())).contains(address);
-    assertThat(text(extreme(), ExitCode.DEGRADED)).contains(address);
+    assertThat(MembersText.format(new ClusterView(extremeStatus()).members())).contains(address);
+    assertThat(text(extremeStatus(), ExitCode.DEGRADED)).contains(address);
   }
 
   @Test
   void topSumsAllNftMapsAndShowsMarkColumn() {
-    ObjectNode top = healthy(3, 0);
+    ObjectNode top = healthyStatus(3, 0);
     top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
     top.putArray("scopes")
         .addObject()
@@ -240,7 +241,7 @@ class LayoutsTest {
         .put("records", 100);
     top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
     assertThat(
-            TopText.of(
+            TopText.format(
                 new TopResponse(top),
                 ReplicationRates.between(new TopResponse(top), new TopResponse(top)),
                 24))
@@ -259,7 +260,7 @@ class LayoutsTest {
 
   @Test
   void healthyStatusFitsOneScreenAndHidesRaftDetails() {
-    String text = text(healthy(3, 1), ExitCode.OK);
+    String text = text(healthyStatus(3, 1), ExitCode.OK);
 
     assertThat(text)
         .startsWith("HEALTHY: ")
@@ -268,28 +269,29 @@ class LayoutsTest {
         .doesNotContain("INGESTING", "VERIFIED", "FOLLOWER", "term", "epoch", "912", "SINK");
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
     assertThat(
-            StatusText.of(
-                new DaemonResponse(ExitCode.OK, healthy(3, 1)), NOW, 10, Verbosity.VERBOSE))
+            StatusText.format(
+                new DaemonResponse(ExitCode.OK, healthyStatus(3, 1)), NOW, 10, Verbosity.VERBOSE))
         .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
     assertFits80Columns(text);
   }
 
   @Test
   void healthyHeadlineMentionsPossibleDatasetLoss() {
-    ObjectNode status = healthy(3, 1);
+    ObjectNode status = healthyStatus(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
-    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status))).contains("lose nothing");
+    assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
+        .contains("lose nothing");
 
     status.putArray("data").addObject().put("name", "www");
 
-    assertThat(StatusHeadline.of(new DaemonResponse(ExitCode.OK, status)))
+    assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
         .contains("datasets lose")
         .doesNotContain("lose nothing");
   }
 
   @Test
   void statusNamesTheMemberThatBlocksAnUpgrade() {
-    ObjectNode status = healthy(3, 1);
+    ObjectNode status = healthyStatus(3, 1);
     status.putArray("awaited").add("lb3");
 
     assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
@@ -297,16 +299,16 @@ class LayoutsTest {
 
   @Test
   void longestNamesAndLargestNumbersFitIn80Columns() {
-    ObjectNode status = extreme();
+    ObjectNode status = extremeStatus();
 
     assertFits80Columns(text(status, ExitCode.OK));
     assertFits80Columns(
-        StatusText.of(
+        StatusText.format(
             new DaemonResponse(ExitCode.DEGRADED, status),
             NOW,
             Integer.MAX_VALUE,
             Verbosity.VERBOSE));
-    assertFits80Columns(MembersText.of(new ClusterView(status).members()));
+    assertFits80Columns(MembersText.format(new ClusterView(status).members()));
     String some = text(status, ExitCode.OK);
     assertThat(some)
         .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
@@ -315,7 +317,7 @@ class LayoutsTest {
 
   @Test
   void reportsQuorumAsSafeAtRiskOrLost() {
-    ObjectNode three = healthy(3, 0);
+    ObjectNode three = healthyStatus(3, 0);
     ((ObjectNode) three.path("members").get(2)).put("reachable", false);
     three.put("inSync", false);
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three)))
@@ -328,38 +330,38 @@ class LayoutsTest {
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
     assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
         .startsWith("NONE");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(2, 0))))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(2, 0))))
         .startsWith("AT RISK");
-    ObjectNode aside = healthy(3, 0);
+    ObjectNode inMaintenance = healthyStatus(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {
-      aside
+      inMaintenance
           .withArray("warnings")
           .addObject()
           .put("code", "out-of-service")
           .putObject("fields")
           .put("member", name);
     }
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(aside)))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(inMaintenance)))
         .startsWith("AT RISK")
         .endsWith("2 in maintenance mode");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthy(5, 0))))
+    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(5, 0))))
         .endsWith("; 2 more members may fail");
   }
 
   /** Regression test: a member that had been down for an hour was shown as 0 log entries behind. */
   @Test
   void omitsLagOfUnreachableMember() {
-    ObjectNode status = healthy(3, 0);
+    ObjectNode status = healthyStatus(3, 0);
     ((ObjectNode) status.path("members").get(2)).put("reachable", false);
 
     assertThat(text(status, ExitCode.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
-    assertThat(MembersText.of(new ClusterView(status).members()))
+    assertThat(MembersText.format(new ClusterView(status).members()))
         .containsPattern("lb3 .* NO +912 +- +- ");
   }
 
   @Test
   void slightlyLaggingMemberIsNotReportedAsOutOfSync() {
-    ObjectNode status = healthy(3, 0).put("inSync", false);
+    ObjectNode status = healthyStatus(3, 0).put("inSync", false);
     ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
 
     assertThat(StatusSummary.describeSync(new StatusResponse(status), ColumnText::abbreviateName))
@@ -369,7 +371,7 @@ class LayoutsTest {
 
   @Test
   void warningIsFollowedByAdvice() {
-    ObjectNode status = healthy(2, 0);
+    ObjectNode status = healthyStatus(2, 0);
     ((ArrayNode) status.path("warnings"))
         .addObject()
         .put("code", "two-nodes")
@@ -383,7 +385,7 @@ class LayoutsTest {
 
   @Test
   void topFitsTheTerminalWithExtremeValues() {
-    ObjectNode top = extreme();
+    ObjectNode top = extremeStatus();
     top.put("changes", Long.MAX_VALUE).put("moreBackends", 7);
     top.set("feeds", top.path("sources"));
     ArrayNode scopes = top.putArray("scopes");
@@ -417,7 +419,7 @@ class LayoutsTest {
     ReplicationRates rates =
         new ReplicationRates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
     for (int lines : new int[] {24, 50, 1000}) {
-      String text = TopText.of(new TopResponse(top), rates, lines);
+      String text = TopText.format(new TopResponse(top), rates, lines);
       assertFits80Columns(text);
       assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
@@ -428,7 +430,7 @@ class LayoutsTest {
 
   @Test
   void topOfSmallClusterFitsIn24Lines() {
-    ObjectNode top = healthy(3, 2);
+    ObjectNode top = healthyStatus(3, 2);
     top.set("feeds", top.path("sources"));
     top.putArray("scopes");
     top.putArray("backends")
@@ -448,7 +450,7 @@ class LayoutsTest {
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
     ReplicationRates rates = ReplicationRates.between(new TopResponse(top), new TopResponse(later));
 
-    String text = TopText.of(new TopResponse(later), rates, 24);
+    String text = TopText.format(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
     assertThat(text)
         .contains("10.0 log entries")
@@ -459,9 +461,9 @@ class LayoutsTest {
 
   @Test
   void rateIsZeroWhenCounterDecreases() {
-    ObjectNode before = healthy(1, 0);
+    ObjectNode before = healthyStatus(1, 0);
     ObjectNode after =
-        healthy(1, 0).put("appliedIndex", 1).put("at", NOW.plusSeconds(1).toString());
+        healthyStatus(1, 0).put("appliedIndex", 1).put("at", NOW.plusSeconds(1).toString());
     before.putArray("feeds");
     after.putArray("feeds");
 

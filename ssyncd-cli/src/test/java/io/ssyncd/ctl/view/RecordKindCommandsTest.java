@@ -40,16 +40,16 @@ class RecordKindCommandsTest {
 
   @Test
   void acceptsNftMapNameAsThreeArgumentsOrOneQuotedArgument() throws IOException {
-    for (String verb : List.of("show", "count", "clear", "write")) {
-      assertThat(run(document(), verb, "nft", "inet", "shop", "clients")).isEqualTo(ExitCode.OK);
-      assertThat(lastRequest.path("scope").asText()).as(verb).isEqualTo(MAP);
-      run(document(), verb, "nft", "ip kube affinity-x/shop:http");
+    for (String command : List.of("show", "count", "clear", "write")) {
+      assertThat(run(document(), command, "nft", "inet", "shop", "clients")).isEqualTo(ExitCode.OK);
+      assertThat(lastRequest.path("scope").asText()).as(command).isEqualTo(MAP);
+      run(document(), command, "nft", "ip kube affinity-x/shop:http");
       assertThat(lastRequest.path("scope").asText())
-          .as(verb)
+          .as(command)
           .isEqualTo("ip kube affinity-x/shop:http");
-      run(document(), verb, "nft");
-      assertThat(lastRequest.has("scope")).as(verb).isFalse();
-      assertThat(run(document(), verb, "nft", "clients")).isEqualTo(ExitCode.USAGE);
+      run(document(), command, "nft");
+      assertThat(lastRequest.has("scope")).as(command).isFalse();
+      assertThat(run(document(), command, "nft", "clients")).isEqualTo(ExitCode.USAGE);
       assertThat(err()).contains("FAMILY TABLE MAP");
     }
   }
@@ -85,17 +85,18 @@ class RecordKindCommandsTest {
    */
   @Test
   void writeAllAppendsNftResultAfterLegacyOutput() throws IOException {
-    String old = "http session data written correclty\nwriting datarecent data written correclty\n";
+    String legacyOutput =
+        "http session data written correclty\nwriting datarecent data written correclty\n";
     ObjectNode report = document().put("result", "ok");
     run(report, "write", "all");
-    assertThat(out()).isEqualTo(old);
+    assertThat(out()).isEqualTo(legacyOutput);
     assertThat(lastRequest.path("kinds"))
         .extracting(JsonNode::asText)
         .containsExactly("http", "recent");
 
     report.putArray("scopes").addObject().put("kind", "nft").put("scope", MAP).put("applied", 3);
     run(report, "write", "all");
-    assertThat(out()).isEqualTo(old + "nft data written\n");
+    assertThat(out()).isEqualTo(legacyOutput + "nft data written\n");
 
     run(report, "write", "nft");
     assertThat(out()).isEqualTo("nft data written\n");
@@ -112,7 +113,7 @@ class RecordKindCommandsTest {
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 
-  private int run(ObjectNode result, String... verb) throws IOException {
+  private int run(ObjectNode result, String... command) throws IOException {
     out.reset();
     err.reset();
     Path path = dir.resolve("s.sock");
@@ -125,10 +126,10 @@ class RecordKindCommandsTest {
         new ControlSocket(
             path, PosixFilePermissions.fromString("rw-------"), Optional.empty(), daemon)) {
       socket.start();
-      String[] args = new String[verb.length + 2];
+      String[] args = new String[command.length + 2];
       args[0] = "--socket";
       args[1] = path.toString();
-      System.arraycopy(verb, 0, args, 2, verb.length);
+      System.arraycopy(command, 0, args, 2, command.length);
       return Main.run(
           new PrintStream(out, true, StandardCharsets.UTF_8),
           new PrintStream(err, true, StandardCharsets.UTF_8),

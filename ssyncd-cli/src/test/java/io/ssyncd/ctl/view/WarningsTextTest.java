@@ -92,7 +92,7 @@ class WarningsTextTest {
   }
 
   private static String render(JsonNode warnings) {
-    return WarningsText.of(
+    return WarningsText.format(
         new ClusterView(JsonNodeFactory.instance.objectNode().set("warnings", warnings))
             .warnings());
   }

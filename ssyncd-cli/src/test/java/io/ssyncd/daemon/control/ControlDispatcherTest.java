@@ -27,17 +27,18 @@ public class ControlDispatcherTest {
   @Test
   void quitRunsEvenIfClientHasDisconnected() {
     AtomicInteger quits = new AtomicInteger();
-    ControlDispatcher verbs = new ControlDispatcher(neverStarted(), quits::incrementAndGet);
+    ControlDispatcher dispatcher =
+        new ControlDispatcher(createUnstartedNode(), quits::incrementAndGet);
     assertThatThrownBy(
             () ->
-                verbs.dispatch(
+                dispatcher.dispatch(
                     JsonNodeFactory.instance.objectNode().put("verb", "quit"),
                     new DisconnectedReply()))
         .isInstanceOf(IOException.class);
     assertThat(quits).hasValue(1);
   }
 
-  private SyncNode neverStarted() {
+  private SyncNode createUnstartedNode() {
     TreeMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     members.put("a", new LogConfig.MemberAddress("127.0.0.1", 1, false));
     LogConfig log =

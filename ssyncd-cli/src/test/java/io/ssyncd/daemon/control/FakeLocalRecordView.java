@@ -47,7 +47,7 @@ public final class FakeLocalRecordView implements HostRecords {
   public static final long UNNAMED = 0x1234_5678L;
 
   /** The label of a Pound service that is not configured on the simulated host. */
-  public static final long ELSEWHERE = 0x0bad_f00dL;
+  public static final long UNKNOWN_SERVICE = 0x0bad_f00dL;
 
   private static final List<String> NAMES = List.of("web", "");
   private static final List<Long> SERVICES = List.of(WEB, UNNAMED);
@@ -68,7 +68,7 @@ public final class FakeLocalRecordView implements HostRecords {
    * Returns a redactor for a caller who may not see the session keys that the predicate marks as
    * secret.
    */
-  public static SecretRedactor masked(Predicate<SessionKey> secret) {
+  public static SecretRedactor redactor(Predicate<SessionKey> secret) {
     return new SecretRedactor(secret, json(), false, false);
   }
 
@@ -101,15 +101,15 @@ public final class FakeLocalRecordView implements HostRecords {
   }
 
   @Override
-  public Optional<SessionKey> here(SessionKey kept) {
-    return kept instanceof HttpKey key && service(key) >= 0
+  public Optional<SessionKey> here(SessionKey stored) {
+    return stored instanceof HttpKey key && service(key) >= 0
         ? Optional.of(new HttpKey(key.farm(), 0, service(key), key.key()))
         : Optional.empty();
   }
 
   @Override
-  public Optional<SessionRecord> here(SessionRecord kept) {
-    HttpSession session = (HttpSession) kept;
+  public Optional<SessionRecord> here(SessionRecord stored) {
+    HttpSession session = (HttpSession) stored;
     int backend = position(BACKENDS, session.backend());
     return here(session.key())
         .filter(key -> backend >= 0)
@@ -119,19 +119,19 @@ public final class FakeLocalRecordView implements HostRecords {
   }
 
   @Override
-  public Fields part(SessionKey kept) {
+  public Fields part(SessionKey stored) {
     lookupCount++;
-    int service = kept instanceof HttpKey key ? service(key) : -1;
+    int service = stored instanceof HttpKey key ? service(key) : -1;
     return service < 0
         ? Fields.NONE
         : ShownPlace.service(0, service, 443L, NAMES.get(service), true);
   }
 
   @Override
-  public Fields target(SessionRecord kept) {
+  public Fields target(SessionRecord stored) {
     lookupCount++;
-    return kept instanceof HttpSession
-        ? here(kept)
+    return stored instanceof HttpSession
+        ? here(stored)
             .map(its -> (HttpSession) its)
             .map(its -> ShownPlace.backend(its, 8080 + its.backend(), true))
             .orElse(Fields.NONE)

@@ -37,9 +37,9 @@ public class RecordingReply implements ControlResponse {
   public void flush() {}
 
   @Override
-  public void sendResult(int code, JsonNode answer) {
+  public void sendResult(int code, JsonNode response) {
     end(code);
-    result = answer;
+    result = response;
   }
 
   @Override

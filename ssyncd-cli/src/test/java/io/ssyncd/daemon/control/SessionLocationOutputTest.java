@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.control;
 
-import static io.ssyncd.daemon.control.FakeLocalRecordView.ELSEWHERE;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.UNKNOWN_SERVICE;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.UNNAMED;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.WEB;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.session;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 public class SessionLocationOutputTest {
   private static final List<HttpSession> SESSIONS =
       List.of(
-          session(ELSEWHERE, "lost", 0),
+          session(UNKNOWN_SERVICE, "lost", 0),
           session(UNNAMED, "bob", 0),
           session(UNNAMED, "cid", 7),
           session(WEB, "ann", 1),
@@ -41,12 +41,12 @@ public class SessionLocationOutputTest {
 
   @TempDir static Path dir;
   private static SyncNode node;
-  private static ControlDispatcher verbs;
+  private static ControlDispatcher dispatcher;
 
   @BeforeAll
   static void start() throws Exception {
     node = new TestFarm(SESSIONS, key -> false).start(dir);
-    verbs = new ControlDispatcher(node, () -> {});
+    dispatcher = new ControlDispatcher(node, () -> {});
   }
 
   @AfterAll
@@ -59,7 +59,7 @@ public class SessionLocationOutputTest {
     List<JsonNode> items = items("show", "kind", "http");
 
     assertThat(items)
-        .map(item -> item.path("key").asText() + " " + place(item))
+        .map(item -> item.path("key").asText() + " " + formatLocation(item))
         .containsExactly(
             "ann 0/0/1 443 \"web\" 8081 true true",
             "zoe 0/0/0 443 \"web\" 8080 true true",
@@ -105,7 +105,7 @@ public class SessionLocationOutputTest {
   @Test
   void findAndHistoryReportServiceAndBackendOfClient() throws Exception {
     JsonNode found = result("find", "who", "ann").path("matches").path(0);
-    assertThat(place(found)).isEqualTo("0/0/1 443 \"web\" 8081 true true");
+    assertThat(formatLocation(found)).isEqualTo("0/0/1 443 \"web\" 8081 true true");
     assertThat(found.path("since").path("index").asLong()).isPositive();
 
     JsonNode record = result("history", "who", "ann").path("records").path(0);
@@ -119,7 +119,7 @@ public class SessionLocationOutputTest {
   @Test
   void topReportsPositionAndPortOfEachBackend() throws Exception {
     assertThat(result("top", "", "").path("backends"))
-        .map(SessionLocationOutputTest::place)
+        .map(SessionLocationOutputTest::formatLocation)
         .containsExactly(
             "0/0/0 443 \"web\" 8080 true true",
             "0/0/1 443 \"web\" 8081 true true",
@@ -133,10 +133,11 @@ public class SessionLocationOutputTest {
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("verb", "purge");
     request.put("key", "lost").put("dryRun", true).put("scope", "shop");
 
-    assertThat(ask(request).result.path("scopes").path(0).path("records").asInt()).isEqualTo(1);
+    assertThat(sendRequest(request).result.path("scopes").path(0).path("records").asInt())
+        .isEqualTo(1);
   }
 
-  private static String place(JsonNode item) {
+  private static String formatLocation(JsonNode item) {
     return String.format(
         "%s/%s/%s %s %s %s %s %s",
         item.path("listener"),
@@ -149,22 +150,22 @@ public class SessionLocationOutputTest {
         item.path("backendHere"));
   }
 
-  private static List<JsonNode> items(String verb, String field, String value) throws Exception {
-    return ask(request(verb, field, value)).items;
+  private static List<JsonNode> items(String command, String field, String value) throws Exception {
+    return sendRequest(request(command, field, value)).items;
   }
 
-  private static JsonNode result(String verb, String field, String value) throws Exception {
-    return ask(request(verb, field, value)).result;
+  private static JsonNode result(String command, String field, String value) throws Exception {
+    return sendRequest(request(command, field, value)).result;
   }
 
-  private static ObjectNode request(String verb, String field, String value) {
-    return JsonNodeFactory.instance.objectNode().put("verb", verb).put(field, value);
+  private static ObjectNode request(String command, String field, String value) {
+    return JsonNodeFactory.instance.objectNode().put("verb", command).put(field, value);
   }
 
-  private static CollectedReply ask(ObjectNode request) throws Exception {
-    CollectedReply answered = new CollectedReply();
-    verbs.dispatch(request, answered);
-    return answered;
+  private static CollectedReply sendRequest(ObjectNode request) throws Exception {
+    CollectedReply response = new CollectedReply();
+    dispatcher.dispatch(request, response);
+    return response;
   }
 
   private static final class CollectedReply implements ControlResponse {
@@ -180,8 +181,8 @@ public class SessionLocationOutputTest {
     public void flush() {}
 
     @Override
-    public void sendResult(int exit, JsonNode said) {
-      result = said;
+    public void sendResult(int exit, JsonNode response) {
+      result = response;
     }
 
     @Override

@@ -35,7 +35,7 @@ import java.util.function.Predicate;
 
 /** A fake Pound farm that reports a fixed list of sessions and accepts every write. */
 public final class TestFarm implements EndpointFactory, Endpoint, SessionSource, SessionSink {
-  private final FakeLocalRecordView places = new FakeLocalRecordView();
+  private final FakeLocalRecordView localView = new FakeLocalRecordView();
   private final List<HttpSession> sessions;
   private final Predicate<SessionKey> secret;
 
@@ -112,23 +112,23 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
   }
 
   @Override
-  public Optional<SessionKey> here(SessionKey kept) {
-    return places.here(kept);
+  public Optional<SessionKey> here(SessionKey stored) {
+    return localView.here(stored);
   }
 
   @Override
-  public Optional<SessionRecord> here(SessionRecord kept) {
-    return places.here(kept);
+  public Optional<SessionRecord> here(SessionRecord stored) {
+    return localView.here(stored);
   }
 
   @Override
-  public Fields part(SessionKey kept) {
-    return places.part(kept);
+  public Fields part(SessionKey stored) {
+    return localView.part(stored);
   }
 
   @Override
-  public Fields target(SessionRecord kept) {
-    return places.target(kept);
+  public Fields target(SessionRecord stored) {
+    return localView.target(stored);
   }
 
   @Override

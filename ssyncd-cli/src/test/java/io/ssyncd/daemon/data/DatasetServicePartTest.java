@@ -53,7 +53,7 @@ class DatasetServicePartTest {
 
   private final List<String> receivedCommands = new CopyOnWriteArrayList<>();
   private final DatasetServicePart part = new DatasetServicePart(new FakeDatasets(), true);
-  private final Map<String, ControlHandler> verbs = part.controlHandlers();
+  private final Map<String, ControlHandler> handlers = part.controlHandlers();
   private List<DatasetStatus> sets =
       List.of(www(true, true, DatasetStatus.State.SAME), NOT_STARTED);
   private CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
@@ -79,15 +79,15 @@ class DatasetServicePartTest {
     return (ObjectNode) new ObjectMapper().readTree(text.replace('\'', '"'));
   }
 
-  private RecordingReply ask(String verb, String request) throws Exception {
-    RecordingReply heard = new RecordingReply();
-    verbs.get(verb).handle(json(request), heard);
-    return heard;
+  private RecordingReply sendRequest(String command, String request) throws Exception {
+    RecordingReply reply = new RecordingReply();
+    handlers.get(command).handle(json(request), reply);
+    return reply;
   }
 
   @Test
   void statusReportsAllFieldsWithNullForUnknownValues() throws Exception {
-    RecordingReply heard = ask("data-status", "{}");
+    RecordingReply reply = sendRequest("data-status", "{}");
     String expected =
         """
         {'version': 1, 'sets': [
@@ -102,10 +102,11 @@ class DatasetServicePartTest {
                        'ageSeconds': null, 'bytesBehind': 0}],
            'failing': [], 'aside': [], 'freeBytes': null}]}
         """;
-    assertThat(heard.result.toString()).isEqualTo(json(expected).toString());
-    assertThat(heard.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(part.statusJson()).isEqualTo(heard.result.path("sets"));
-    assertThat(ask("data-status", "{'set': 'other'}").error).contains("no dataset", "other");
+    assertThat(reply.result.toString()).isEqualTo(json(expected).toString());
+    assertThat(reply.exit).isEqualTo(ExitCode.REFUSED);
+    assertThat(part.statusJson()).isEqualTo(reply.result.path("sets"));
+    assertThat(sendRequest("data-status", "{'set': 'other'}").error)
+        .contains("no dataset", "other");
   }
 
   @ParameterizedTest
@@ -118,7 +119,7 @@ class DatasetServicePartTest {
   void datasetIsHealthyOnlyIfLiveAndAllReplicasAreCurrent(
       boolean serving, boolean reachable, DatasetStatus.State state, int exit) throws Exception {
     sets = List.of(www(serving, reachable, state), NOT_STARTED);
-    assertThat(ask("data-status", "{'set': 'www'}").exit).isEqualTo(exit);
+    assertThat(sendRequest("data-status", "{'set': 'www'}").exit).isEqualTo(exit);
   }
 
   @Test
@@ -137,17 +138,18 @@ class DatasetServicePartTest {
                 0,
                 0,
                 1));
-    assertThat(ask("data-status", "{}").exit).isEqualTo(ExitCode.REFUSED);
+    assertThat(sendRequest("data-status", "{}").exit).isEqualTo(ExitCode.REFUSED);
   }
 
   @Test
   void forwardsCommandsToDatasetService() throws Exception {
-    for (String verb : List.of("data-start", "data-snapshot", "data-pull")) {
-      assertThat(ask(verb, "{'set': 'www', 'force': true}").result)
+    for (String command : List.of("data-start", "data-snapshot", "data-pull")) {
+      assertThat(sendRequest(command, "{'set': 'www', 'force': true}").result)
           .isEqualTo(json("{'version': 1, 'set': 'www', 'generation': '7-812'}"));
-      assertThatThrownBy(() -> ask(verb, "{}")).isInstanceOf(IllegalArgumentException.class);
+      assertThatThrownBy(() -> sendRequest(command, "{}"))
+          .isInstanceOf(IllegalArgumentException.class);
     }
-    assertThat(ask("data-drop", "{'name': 'x', 'dryRun': true}").result)
+    assertThat(sendRequest("data-drop", "{'name': 'x', 'dryRun': true}").result)
         .isEqualTo(json("{'version': 1, 'name': 'x', 'dryRun': true, 'dropped': ['t/c/x']}"));
     assertThat(receivedCommands)
         .containsExactly("start www true", "snapshot www", "pull www", "drop x true");
@@ -158,24 +160,24 @@ class DatasetServicePartTest {
   void onlyRefusedCommandsExitWithPermanentError(DatasetException.Reason reason, int exit)
       throws Exception {
     failure = Optional.of(new DatasetException(reason, "why"));
-    RecordingReply heard = ask("data-pull", "{'set': 'www'}");
-    assertThat(heard.exit).isEqualTo(exit);
-    assertThat(heard.error).isEqualTo("why");
+    RecordingReply reply = sendRequest("data-pull", "{'set': 'www'}");
+    assertThat(reply.exit).isEqualTo(exit);
+    assertThat(reply.error).isEqualTo("why");
   }
 
   @Test
   void sendsProgressWhileCommandRuns() throws Exception {
     done = new CompletableFuture<>();
-    RecordingReply heard =
+    RecordingReply reply =
         new RecordingReply() {
           @Override
           public void flush() {
             done.complete(null);
           }
         };
-    verbs.get("data-pull").handle(json("{'set': 'www'}"), heard);
-    assertThat(heard.items).isNotEmpty();
-    assertThat(heard.exit).isZero();
+    handlers.get("data-pull").handle(json("{'set': 'www'}"), reply);
+    assertThat(reply.items).isNotEmpty();
+    assertThat(reply.exit).isZero();
   }
 
   @Test
@@ -183,19 +185,19 @@ class DatasetServicePartTest {
     done = new CompletableFuture<>();
     for (int i = 0; i < DatasetHandlers.MAX_CONCURRENT_COMMANDS; i++) {
       Thread.currentThread().interrupt();
-      assertThatThrownBy(() -> ask("data-pull", "{'set': 'www'}"))
+      assertThatThrownBy(() -> sendRequest("data-pull", "{'set': 'www'}"))
           .isInstanceOf(InterruptedException.class);
     }
-    assertThat(ask("data-pull", "{'set': 'www'}").exit).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(sendRequest("data-pull", "{'set': 'www'}").exit).isEqualTo(ExitCode.TRY_AGAIN);
     done.complete(null);
   }
 
   @Test
   void dataCommandsReportConfigurationErrorWithoutDataSection() throws Exception {
-    assertThat(NoDatasetsHandler.handlersByName()).containsOnlyKeys(verbs.keySet());
-    RecordingReply heard = new RecordingReply();
-    new NoDatasetsHandler().handle(json("{}"), heard);
-    assertThat(heard.exit).isEqualTo(ExitCode.CONFIGURATION);
+    assertThat(NoDatasetsHandler.handlersByName()).containsOnlyKeys(handlers.keySet());
+    RecordingReply reply = new RecordingReply();
+    new NoDatasetsHandler().handle(json("{}"), reply);
+    assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
   }
 
   @Test
@@ -239,12 +241,12 @@ class DatasetServicePartTest {
     }
 
     @Override
-    public Generation start(String set, boolean force) throws IOException {
+    public Generation startReplication(String set, boolean force) throws IOException {
       return command("start " + set + " " + force);
     }
 
     @Override
-    public Generation snapshot(String set) throws IOException {
+    public Generation takeSnapshot(String set) throws IOException {
       return command("snapshot " + set);
     }
 
@@ -254,7 +256,7 @@ class DatasetServicePartTest {
     }
 
     @Override
-    public List<String> drop(String name, boolean dryRun) throws IOException {
+    public List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
       command("drop " + name + " " + dryRun);
       return List.of("t/c/" + name);
     }

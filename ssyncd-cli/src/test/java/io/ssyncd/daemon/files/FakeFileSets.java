@@ -36,7 +36,7 @@ final class FakeFileSets implements FileSets {
 
   FileSet set;
   @Nullable FileSetVersion current;
-  @Nullable FileSetVersion coming;
+  @Nullable FileSetVersion pendingVersion;
   List<FileSetStatus.MemberCopyStatus> members = new ArrayList<>();
   final List<FileSetVersion> history = new ArrayList<>();
   final Map<String, Manifest> trees = new HashMap<>();
@@ -77,7 +77,7 @@ final class FakeFileSets implements FileSets {
 
   @Override
   public List<FileSetStatus> status() {
-    return List.of(new FileSetStatus(set, current, coming, members));
+    return List.of(new FileSetStatus(set, current, pendingVersion, members));
   }
 
   @Override

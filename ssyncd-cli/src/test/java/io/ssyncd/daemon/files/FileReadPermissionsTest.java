@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FileReadPermissionsTest {
   @TempDir Path dir;
 
-  private int readers(String modeOfRoot, TreeEntry... tree) throws Exception {
+  private int effectiveReadBits(String modeOfRoot, TreeEntry... tree) throws Exception {
     Path root = Files.createDirectories(dir.resolve("root"));
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setPosixFilePermissions(root, PosixFilePermissions.fromString(modeOfRoot));
@@ -30,17 +30,21 @@ class FileReadPermissionsTest {
   @Test
   void readAccessDependsOnEveryParentDirectory() throws Exception {
     int all = FileReadPermissions.GROUP | FileReadPermissions.OTHERS;
-    assertThat(readers("rwxr-xr-x", file("f", 0644))).isEqualTo(all);
-    assertThat(readers("rwxr-xr-x", file("f", 0640))).isEqualTo(FileReadPermissions.GROUP);
-    assertThat(readers("rwxr-xr-x", file("f", 0600))).isZero();
-    assertThat(readers("rwxr-x---", file("f", 0644))).isEqualTo(FileReadPermissions.GROUP);
-    assertThat(readers("rwx------", file("f", 0644))).isZero();
-    assertThat(readers("rwxr-xr-x", directory("d", 0711), file("d/f", 0644))).isEqualTo(all);
-    assertThat(readers("rwxr-xr-x", directory("d", 0744), file("d/f", 0644)))
+    assertThat(effectiveReadBits("rwxr-xr-x", file("f", 0644))).isEqualTo(all);
+    assertThat(effectiveReadBits("rwxr-xr-x", file("f", 0640)))
+        .isEqualTo(FileReadPermissions.GROUP);
+    assertThat(effectiveReadBits("rwxr-xr-x", file("f", 0600))).isZero();
+    assertThat(effectiveReadBits("rwxr-x---", file("f", 0644)))
+        .isEqualTo(FileReadPermissions.GROUP);
+    assertThat(effectiveReadBits("rwx------", file("f", 0644))).isZero();
+    assertThat(effectiveReadBits("rwxr-xr-x", directory("d", 0711), file("d/f", 0644)))
+        .isEqualTo(all);
+    assertThat(effectiveReadBits("rwxr-xr-x", directory("d", 0744), file("d/f", 0644)))
         .as("who may list it and not enter it")
         .isZero();
     assertThat(
-            readers("rwxr-xr-x", directory("d", 0750), directory("d/e", 0755), file("d/e/f", 0644)))
+            effectiveReadBits(
+                "rwxr-xr-x", directory("d", 0750), directory("d/e", 0755), file("d/e/f", 0644)))
         .isEqualTo(FileReadPermissions.GROUP);
   }
 

@@ -16,18 +16,18 @@ class LineDiffTest {
 
   @Test
   void showsThreeContextLinesAroundAChange() {
-    assertThat(LineDiff.of(lines(1, 20), lines(1, 9) + "ten\n" + lines(11, 20)))
+    assertThat(LineDiff.diff(lines(1, 20), lines(1, 9) + "ten\n" + lines(11, 20)))
         .containsExactly("@@ line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
-    assertThat(LineDiff.of(lines(1, 3), lines(1, 3))).isEmpty();
-    assertThat(LineDiff.of("", "a\n")).containsExactly("@@ line 1", "+a");
-    assertThat(LineDiff.of("a\n", "a"))
+    assertThat(LineDiff.diff(lines(1, 3), lines(1, 3))).isEmpty();
+    assertThat(LineDiff.diff("", "a\n")).containsExactly("@@ line 1", "+a");
+    assertThat(LineDiff.diff("a\n", "a"))
         .containsExactly("@@ line 1", "-a", "+a (no newline at the end)");
   }
 
   @Test
   void distantChangesGetSeparateHunks() {
     String after = "zero\n" + lines(1, 20).replace("20\n", "");
-    assertThat(LineDiff.of(lines(1, 20), after))
+    assertThat(LineDiff.diff(lines(1, 20), after))
         .containsExactly(
             "@@ line 1", "+zero", " 1", " 2", " 3", "@@ line 18", " 17", " 18", " 19", "-20");
   }
@@ -37,15 +37,15 @@ class LineDiffTest {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int round = 0; round < 200; round++) {
-      List<String> before = some(random);
-      List<String> after = some(random);
-      assertThat(applied(before, LineDiff.of(text(before), text(after))))
+      List<String> before = randomLines(random);
+      List<String> after = randomLines(random);
+      assertThat(applyDiff(before, LineDiff.diff(text(before), text(after))))
           .as("seed %d, round %d: %s", seed, round, before)
           .isEqualTo(after);
     }
   }
 
-  private static List<String> some(Random random) {
+  private static List<String> randomLines(Random random) {
     return random.ints(random.nextInt(30), 0, 5).mapToObj(i -> "line" + i).toList();
   }
 
@@ -54,7 +54,7 @@ class LineDiffTest {
   }
 
   /** Applies a diff to a list of lines, as patch(1) does. */
-  private static List<String> applied(List<String> before, List<String> diff) {
+  private static List<String> applyDiff(List<String> before, List<String> diff) {
     List<String> after = new ArrayList<>();
     int at = 0;
     for (String line : diff) {
@@ -78,7 +78,7 @@ class LineDiffTest {
   /** A minimal diff of these texts would need a table of 10^10 cells. */
   @Test
   void largeUnrelatedTextsFallBackToFullReplacement() {
-    List<String> diff = LineDiff.of(lines(1, 100_000), lines(200_000, 300_000));
+    List<String> diff = LineDiff.diff(lines(1, 100_000), lines(200_000, 300_000));
     assertThat(diff).hasSize(1 + 100_000 + 100_001);
   }
 }

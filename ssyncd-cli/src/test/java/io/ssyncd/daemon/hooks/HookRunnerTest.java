@@ -35,13 +35,13 @@ class HookRunnerTest {
   private HookRunner hooks;
 
   @AfterEach
-  void end() {
+  void closeRunner() {
     if (hooks != null) {
       hooks.close();
     }
   }
 
-  private HookRunner begin() {
+  private HookRunner startRunner() {
     hooks = new HookRunner(new HookConfig(commands, timeout), "lb1", "prod").start();
     return hooks;
   }
@@ -77,7 +77,7 @@ class HookRunnerTest {
   @Test
   void reloadRunsNewHooksAndClearsWarningsOfRemovedHooks() throws Exception {
     commands.put(HookEvent.INGESTING, List.of(script("bad", "exit 3")));
-    begin().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
+    startRunner().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
     awaitCount("ingesting", "failed", 1);
     assertThat(hooks.warnings()).hasSize(1);
 
@@ -98,7 +98,7 @@ class HookRunnerTest {
             "echo runs >> " + dir + "/out",
             "until [ -e " + dir + "/go ]; do sleep 0.05; done");
     commands.put(HookEvent.DRAINING, List.of(program));
-    assertThat(begin().isIdleFollower()).as("before any state").isTrue();
+    assertThat(startRunner().isIdleFollower()).as("before any state").isTrue();
     hooks.changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
     assertThat(hooks.isIdleFollower()).isFalse();
 
@@ -116,7 +116,7 @@ class HookRunnerTest {
     String program = script("tell", "echo $1 $SSYNCD_EVENT $SSYNCD_SET >> " + dir + "/out");
     commands.put(HookEvent.DATA_LIVE, List.of(program, "own"));
     commands.put(HookEvent.ANY, List.of(program, "any"));
-    begin().changed(state(NodeState.WRITING, NodeState.CAUGHT_UP));
+    startRunner().changed(state(NodeState.WRITING, NodeState.CAUGHT_UP));
     hooks.onDatasetLive("www");
     hooks.changed(state(NodeState.DRAINING, NodeState.WRITING));
     hooks.onDatasetLive("late");
@@ -135,7 +135,7 @@ class HookRunnerTest {
             "until [ -e " + dir + "/go ]; do sleep 0.05; done",
             "exit 3");
     commands.put(HookEvent.INGESTING, List.of(program));
-    begin().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
+    startRunner().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
     await().atMost(WAIT_TIMEOUT).until(() -> !hookOutput().isEmpty());
 
     hooks.reconfigure(new HookConfig(new TreeMap<>(), timeout));
@@ -149,7 +149,7 @@ class HookRunnerTest {
     String program =
         script("tell", "{ echo \"$1|$2|$#\"; env | grep ^SSYNCD_ | sort; } >> " + dir + "/out");
     commands.put(HookEvent.INGESTING, List.of(program, "a b; touch /tmp/x", "$HOME"));
-    begin().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
+    startRunner().changed(state(NodeState.INGESTING, NodeState.VERIFIED));
     awaitCount("ingesting", "ok", 1);
 
     assertThat(hookOutput())
@@ -173,7 +173,7 @@ class HookRunnerTest {
     commands.put(HookEvent.ANY, List.of(script("any", "echo $SSYNCD_EVENT >> " + dir + "/out")));
     commands.put(
         HookEvent.ELECTED, List.of(script("elected", "sleep 0.2; echo slow >> " + dir + "/out")));
-    begin();
+    startRunner();
     hooks.changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
     hooks.changed(state(NodeState.CAUGHT_UP, NodeState.ELECTED));
     hooks.changed(
@@ -194,7 +194,7 @@ class HookRunnerTest {
   void failedHookWarnsUntilItSucceeds() throws Exception {
     Path broken = Path.of(script("flaky", "echo about to fail; test -e " + dir + "/cured"));
     commands.put(HookEvent.VERIFIED, List.of(broken.toString()));
-    begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
+    startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     awaitCount("verified", "failed", 1);
     assertThat(hooks.warnings())
         .singleElement()
@@ -213,7 +213,7 @@ class HookRunnerTest {
   @Test
   void hookThatFailsToStartDoesNotBlockLaterHooks() throws Exception {
     commands.put(HookEvent.ANY, List.of(script("any", "echo $SSYNCD_LEADER >> " + dir + "/out")));
-    begin();
+    startRunner();
     // The NUL in the leader's name is invalid in an environment variable, so the hook cannot start.
     hooks.changed(
         new NodeChange(NodeChange.What.STATE, NodeState.ELECTED, null, SINCE, 7, 88, "lb\0", true));
@@ -226,7 +226,7 @@ class HookRunnerTest {
   @Test
   void reportsDeathBySignalInsteadOfExitCode() throws Exception {
     commands.put(HookEvent.VERIFIED, List.of(script("dies", "kill -9 $$")));
-    begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
+    startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     awaitCount("verified", "failed", 1);
     assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("signal"));
   }
@@ -245,7 +245,7 @@ class HookRunnerTest {
                 "(setsid sh -c 'echo $$ >> " + dir + "/out; sleep 600' &)",
                 "sleep 600")));
     commands.put(HookEvent.WRITING, List.of(script("next", "true")));
-    begin().changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
+    startRunner().changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
     hooks.changed(state(NodeState.WRITING, NodeState.CAUGHT_UP));
     awaitCount("elected", "timeout", 1);
 
@@ -265,7 +265,7 @@ class HookRunnerTest {
         HookEvent.ELECTED,
         List.of(script("waits", "while ! test -e " + go + "; do sleep 0.05; done")));
     commands.put(HookEvent.FOLLOWER, List.of(script("f", "echo $SSYNCD_EPOCH >> " + dir + "/out")));
-    begin().changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
+    startRunner().changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
     await().atMost(WAIT_TIMEOUT).until(() -> hooks.queues().get(0).depth() == 0);
     int more = 10;
     for (int i = 0; i < HookRunner.MAX_QUEUED_RUNS + more; i++) {
@@ -300,7 +300,7 @@ class HookRunnerTest {
     timeout = Duration.ofSeconds(10);
     commands.put(
         HookEvent.FOLLOWER, List.of(script("flood", "head -c 64000000 /dev/zero | tr '\\0' x")));
-    begin().changed(state(NodeState.FOLLOWER, null));
+    startRunner().changed(state(NodeState.FOLLOWER, null));
     awaitCount("follower", "ok", 1);
   }
 
@@ -309,7 +309,7 @@ class HookRunnerTest {
     commands.put(
         HookEvent.VERIFIED,
         List.of(script("leaves", "sleep 600 & echo $! >> " + dir + "/out; exit 0")));
-    begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
+    startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     awaitCount("verified", "ok", 1);
     long pid = Long.parseLong(hookOutput().get(0));
     assertThat(isProcessAlive(pid)).isTrue();
@@ -321,7 +321,7 @@ class HookRunnerTest {
     String program = script("open", "echo ran >> " + dir + "/out");
     Files.setPosixFilePermissions(Path.of(program), PosixFilePermissions.fromString("rwxrwxrwx"));
     commands.put(HookEvent.VERIFIED, List.of(program));
-    begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
+    startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     awaitCount("verified", "not-started", 1);
     assertThat(hookOutput()).isEmpty();
     assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("chmod o-w"));
@@ -332,7 +332,7 @@ class HookRunnerTest {
     Path text = Files.writeString(dir.resolve("text"), "\u007fno program\n");
     Files.setPosixFilePermissions(text, PosixFilePermissions.fromString("rwxr-xr-x"));
     commands.put(HookEvent.VERIFIED, List.of(text.toString()));
-    begin().changed(state(NodeState.VERIFIED, NodeState.WRITING));
+    startRunner().changed(state(NodeState.VERIFIED, NodeState.WRITING));
     await().atMost(WAIT_TIMEOUT).until(() -> !hooks.warnings().isEmpty());
     assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("text"));
   }
@@ -342,7 +342,7 @@ class HookRunnerTest {
   void closeKillsRunningHook() throws Exception {
     commands.put(
         HookEvent.FOLLOWER, List.of(script("hangs", "echo $$ >> " + dir + "/out; exec sleep 600")));
-    begin().changed(state(NodeState.FOLLOWER, NodeState.DRAINING));
+    startRunner().changed(state(NodeState.FOLLOWER, NodeState.DRAINING));
     await().atMost(WAIT_TIMEOUT).until(() -> hookOutput().size() == 1);
     hooks.close();
     long pid = Long.parseLong(hookOutput().get(0));

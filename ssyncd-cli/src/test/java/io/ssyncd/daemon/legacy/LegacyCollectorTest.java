@@ -43,7 +43,7 @@ class LegacyCollectorTest {
             0,
             new ImportReport.Time(250, OptionalInt.empty(), false, OptionalLong.empty()),
             0);
-    BackupFigures figures =
+    BackupFigures stats =
         new BackupFigures(
             true,
             1,
@@ -55,7 +55,7 @@ class LegacyCollectorTest {
             false);
 
     List<MetricSnapshot> all =
-        new LegacyCollector(() -> Optional.of(report), () -> Optional.of(figures))
+        new LegacyCollector(() -> Optional.of(report), () -> Optional.of(stats))
             .collect().stream().toList();
 
     assertThat(all)

@@ -18,13 +18,13 @@ class LegacyCommandTranslatorTest {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.putNull("key").put("name", "1a2b3c4d");
     item.put("lastAccessMs", 5_000).put("address", "10.0.0.1:80");
-    LegacyCommandTranslator answers =
+    LegacyCommandTranslator translator =
         new LegacyCommandTranslator(
             (request, reply) -> {
               reply.sendItem(item);
               reply.sendResult(ExitCode.OK, JSON.objectNode());
             });
-    assertThat(show(answers)).endsWith("\t\t\tSession: hidden-1a2b3c4d [ 5 ] >> 10.0.0.1:80\n");
+    assertThat(show(translator)).endsWith("\t\t\tSession: hidden-1a2b3c4d [ 5 ] >> 10.0.0.1:80\n");
   }
 
   /**
@@ -35,13 +35,13 @@ class LegacyCommandTranslatorTest {
   void escapesTerminalControlCharacters() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.put("key", "a\u001b[2Jb").put("lastAccessMs", 5_000).put("address", "10.0.0.1");
-    LegacyCommandTranslator answers =
+    LegacyCommandTranslator translator =
         new LegacyCommandTranslator(
             (request, reply) -> {
               reply.sendItem(item);
               reply.sendResult(ExitCode.OK, JSON.objectNode());
             });
-    assertThat(show(answers)).endsWith("\t\t\tSession: a\\x1b[2Jb [ 5 ] >> 10.0.0.1\n");
+    assertThat(show(translator)).endsWith("\t\t\tSession: a\\x1b[2Jb [ 5 ] >> 10.0.0.1\n");
   }
 
   /**
@@ -52,7 +52,7 @@ class LegacyCommandTranslatorTest {
   void truncatesResponsesWhenSharedMemoryLimitIsReached() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.put("key", "k".repeat(1_000)).put("lastAccessMs", 5_000).put("address", "10.0.0.1");
-    LegacyCommandTranslator answers =
+    LegacyCommandTranslator translator =
         new LegacyCommandTranslator(
             (request, reply) -> {
               reply.sendItem(item);
@@ -61,17 +61,17 @@ class LegacyCommandTranslatorTest {
             1_500);
     LegacyControlRequest request =
         new LegacyControlRequest(LegacyControlRequest.Command.SHOW_HTTP, "");
-    try (LegacyCommandTranslator.LegacyResponse waits = answers.execute(request)) {
+    try (LegacyCommandTranslator.LegacyResponse waits = translator.execute(request)) {
       assertThat(waits.bytes()).hasSizeGreaterThan(1_000);
-      assertThat(show(answers)).hasSizeLessThan(500).endsWith("... cut\n");
+      assertThat(show(translator)).hasSizeLessThan(500).endsWith("... cut\n");
     }
-    assertThat(show(answers)).hasSizeGreaterThan(1_000).doesNotContain("cut");
+    assertThat(show(translator)).hasSizeGreaterThan(1_000).doesNotContain("cut");
   }
 
-  private static String show(LegacyCommandTranslator answers) throws IOException {
-    try (LegacyCommandTranslator.LegacyResponse answer =
-        answers.execute(new LegacyControlRequest(LegacyControlRequest.Command.SHOW_HTTP, ""))) {
-      return new String(answer.bytes(), StandardCharsets.UTF_8);
+  private static String show(LegacyCommandTranslator translator) throws IOException {
+    try (LegacyCommandTranslator.LegacyResponse response =
+        translator.execute(new LegacyControlRequest(LegacyControlRequest.Command.SHOW_HTTP, ""))) {
+      return new String(response.bytes(), StandardCharsets.UTF_8);
     }
   }
 }

@@ -29,31 +29,31 @@ import org.junit.jupiter.api.io.TempDir;
 class LegacyControlSocketTest {
   private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(20);
   private static final byte[] MODE = HexFormat.of().parseHex("efab07060011");
-  private static final ControlRequestDispatcher VERBS =
+  private static final ControlRequestDispatcher DISPATCHER =
       (request, reply) ->
           reply.sendResult(0, JsonNodeFactory.instance.objectNode().put("mode", "master"));
 
   @TempDir Path dir;
   private LegacyControlSocket socket;
 
-  private Path begin() {
-    return begin(WAIT_TIMEOUT);
+  private Path startSocket() {
+    return startSocket(WAIT_TIMEOUT);
   }
 
-  private Path begin(Duration timeout) {
+  private Path startSocket(Duration timeout) {
     Path path = dir.resolve("ssyncd_path");
-    socket = new LegacyControlSocket(path, VERBS, timeout).start();
+    socket = new LegacyControlSocket(path, DISPATCHER, timeout).start();
     return path;
   }
 
   @AfterEach
-  void end() {
+  void closeSocket() {
     if (socket != null) {
       socket.close();
     }
   }
 
-  private static String ask(Path path, byte[]... pieces) throws IOException {
+  private static String sendRequest(Path path, byte[]... pieces) throws IOException {
     try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
       channel.connect(UnixDomainSocketAddress.of(path));
       for (byte[] piece : pieces) {
@@ -64,28 +64,31 @@ class LegacyControlSocketTest {
   }
 
   private static String read(SocketChannel channel) throws IOException {
-    ByteArrayOutputStream answer = new ByteArrayOutputStream();
+    ByteArrayOutputStream response = new ByteArrayOutputStream();
     ByteBuffer in = ByteBuffer.allocate(1024);
     try {
       while (channel.read(in) >= 0) {
-        answer.write(in.array(), 0, in.position());
+        response.write(in.array(), 0, in.position());
         in.clear();
       }
     } catch (IOException reset) {
       // The connection is reset if the server closes it with unread input. The bytes received so
       // far are still valid.
     }
-    return answer.toString(StandardCharsets.UTF_8);
+    return response.toString(StandardCharsets.UTF_8);
   }
 
-  private void awaitAnswers(Path path) {
-    await().atMost(WAIT_TIMEOUT).ignoreExceptions().until(() -> ask(path, MODE).equals("master"));
+  private void awaitResponsive(Path path) {
+    await()
+        .atMost(WAIT_TIMEOUT)
+        .ignoreExceptions()
+        .until(() -> sendRequest(path, MODE).equals("master"));
   }
 
   @Test
   void socketIsOwnerOnlyAndRemovedOnClose() throws IOException {
-    Path path = begin();
-    awaitAnswers(path);
+    Path path = startSocket();
+    awaitResponsive(path);
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
         .isEqualTo("rw-------");
     assertThat(dir).isDirectoryContaining(file -> file.equals(path));
@@ -101,7 +104,7 @@ class LegacyControlSocketTest {
     Path path = dir.resolve("ssyncd_path");
     Path target = Files.writeString(dir.resolve("precious"), "precious");
     Files.createSymbolicLink(path, target);
-    begin();
+    startSocket();
     await().atMost(WAIT_TIMEOUT).until(() -> !socket.warnings().isEmpty());
     assertThat(socket.warnings().get(0).text()).contains(path.toString(), "not replaced");
     assertThat(Files.isSymbolicLink(path)).isTrue();
@@ -113,7 +116,7 @@ class LegacyControlSocketTest {
         .during(Duration.ofMillis(100))
         .until(() -> Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS));
     Files.delete(path);
-    awaitAnswers(path);
+    awaitResponsive(path);
     assertThat(socket.warnings()).isEmpty();
   }
 
@@ -130,11 +133,11 @@ class LegacyControlSocketTest {
     Path path = dir.resolve("ssyncd_path");
     ServerSocketChannel old = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     old.bind(UnixDomainSocketAddress.of(path));
-    begin();
+    startSocket();
     await().atMost(WAIT_TIMEOUT).until(() -> !socket.warnings().isEmpty());
     assertThat(socket.warnings().get(0).text()).contains("in use");
     old.close();
-    awaitAnswers(path);
+    awaitResponsive(path);
   }
 
   /**
@@ -167,27 +170,27 @@ class LegacyControlSocketTest {
 
   @Test
   void recreatesDeletedSocketFile() throws IOException {
-    Path path = begin();
-    awaitAnswers(path);
+    Path path = startSocket();
+    awaitResponsive(path);
     Files.delete(path);
-    awaitAnswers(path);
+    awaitResponsive(path);
   }
 
   @Test
   void reassemblesFragmentedRequest() throws IOException {
-    Path path = begin();
-    awaitAnswers(path);
+    Path path = startSocket();
+    awaitResponsive(path);
     byte[][] pieces = new byte[MODE.length][];
     for (int i = 0; i < MODE.length; i++) {
       pieces[i] = new byte[] {MODE[i]};
     }
-    assertThat(ask(path, pieces)).isEqualTo("master");
+    assertThat(sendRequest(path, pieces)).isEqualTo("master");
   }
 
   @Test
   void keepsServingAfterMalformedRequests() throws IOException {
-    Path path = begin();
-    awaitAnswers(path);
+    Path path = startSocket();
+    awaitResponsive(path);
     String[] hostile = {
       "474554202f20485454502f312e310d0a", // Previous entry: an HTTP request.
       "efab07ffff11", // Previous entry: a length field above the maximum.
@@ -199,10 +202,11 @@ class LegacyControlSocketTest {
       "efab070800020180", // Previous entry: a name that is not valid UTF-8.
     };
     for (String hex : hostile) {
-      String answer = ask(path, HexFormat.of().parseHex(hex));
-      assertThat(answer).as(hex).isIn("Command error", "");
+      String response = sendRequest(path, HexFormat.of().parseHex(hex));
+      assertThat(response).as(hex).isIn("Command error", "");
     }
-    assertThat(ask(path, HexFormat.of().parseHex("efab070600ff"))).isEqualTo("Command no found\n");
+    assertThat(sendRequest(path, HexFormat.of().parseHex("efab070600ff")))
+        .isEqualTo("Command no found\n");
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int i = 0; i < 200; i++) {
@@ -215,21 +219,21 @@ class LegacyControlSocketTest {
         assertThat(read(channel)).as("seed " + seed).isIn("Command error", "");
       }
     }
-    awaitAnswers(path);
+    awaitResponsive(path);
     assertThat(socket.malformedRequestCount()).isPositive();
   }
 
   @Test
   void disconnectsIdleClientsAndRejectsConnectionsOverLimit() throws IOException {
-    Path path = begin(Duration.ofSeconds(1));
-    awaitAnswers(path);
+    Path path = startSocket(Duration.ofSeconds(1));
+    awaitResponsive(path);
     SocketChannel[] silent = new SocketChannel[LegacyControlSocket.MAX_CONNECTIONS + 4];
     for (int i = 0; i < silent.length; i++) {
       silent[i] = SocketChannel.open(StandardProtocolFamily.UNIX);
       silent[i].connect(UnixDomainSocketAddress.of(path));
     }
     await().atMost(WAIT_TIMEOUT).until(() -> socket.refusedConnectionCount() > 0);
-    awaitAnswers(path);
+    awaitResponsive(path);
     for (SocketChannel channel : silent) {
       channel.close();
     }

@@ -14,9 +14,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class EndpointSpecificMetricsTest {
-  private static FeedStatus feed(Feed feed, Figure... figures) {
+  private static FeedStatus feed(Feed feed, Figure... endpointMetrics) {
     SinkStatus sink = new SinkStatus("IDLE", Instant.EPOCH, null, List.of(), null, 0, 0);
-    return new FeedStatus(feed, true, true, true, 0, 0, 0, List.of(figures), sink);
+    return new FeedStatus(feed, true, true, true, 0, 0, 0, List.of(endpointMetrics), sink);
   }
 
   @Test

@@ -46,7 +46,8 @@ class SinkMetricsTest {
             .refused(Reason.EXPIRED, 3, "older than their time")
             .report();
 
-    List<String> lines = scraped(new SinkStatus("PARTIAL", AT, AT, List.of(report), null, 5, 1));
+    List<String> lines =
+        scrapeSinkMetrics(new SinkStatus("PARTIAL", AT, AT, List.of(report), null, 5, 1));
 
     assertThat(lines)
         .contains(
@@ -56,8 +57,8 @@ class SinkMetricsTest {
             "ssyncd_sink_last_write_timestamp_seconds{feed=\"shop\",kind=\"http\"} 1.79523E9",
             "ssyncd_sink_writes_total{feed=\"shop\",kind=\"http\"} 5.0",
             "ssyncd_sink_write_failures_total{feed=\"shop\",kind=\"http\"} 1.0",
-            passedOver("unknown-service", 2),
-            passedOver("expired", 3),
+            skippedRecordsLine("unknown-service", 2),
+            skippedRecordsLine("expired", 3),
             records("applied", 7),
             records("unchanged", 90),
             records("removed", 1),
@@ -68,7 +69,7 @@ class SinkMetricsTest {
 
   @Test
   void omitsLastWriteMetricsBeforeFirstWrite() throws Exception {
-    List<String> lines = scraped(new SinkStatus("IDLE", AT, null, List.of(), null, 0, 0));
+    List<String> lines = scrapeSinkMetrics(new SinkStatus("IDLE", AT, null, List.of(), null, 0, 0));
 
     assertThat(lines)
         .contains("ssyncd_sink_state{feed=\"shop\",kind=\"http\",state=\"IDLE\"} 1.0")
@@ -81,7 +82,7 @@ class SinkMetricsTest {
         .formatted(result, count);
   }
 
-  private static String passedOver(String reason, int count) {
+  private static String skippedRecordsLine(String reason, int count) {
     return "ssyncd_sink_last_write_passed_over{kind=\"http\",reason=\"%s\",scope=\"shop\"} %d.0"
         .formatted(reason, count);
   }
@@ -89,7 +90,7 @@ class SinkMetricsTest {
   /**
    * Scrapes the metrics over HTTP, as Prometheus does, and returns the lines of the sink metrics.
    */
-  private static List<String> scraped(SinkStatus sink) throws Exception {
+  private static List<String> scrapeSinkMetrics(SinkStatus sink) throws Exception {
     NodeStatus status = status(sink);
     InetAddress loopback = InetAddress.getLoopbackAddress();
     try (MetricsServer server =

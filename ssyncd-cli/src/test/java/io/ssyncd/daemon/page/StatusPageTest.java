@@ -51,7 +51,7 @@ class StatusPageTest {
     server.close();
   }
 
-  private String ask(String request, String... headers) throws IOException {
+  private String sendRequest(String request, String... headers) throws IOException {
     try (Socket socket = new Socket(LOOPBACK, server.port())) {
       String text =
           request
@@ -65,9 +65,9 @@ class StatusPageTest {
 
   @Test
   void pageIsSelfContainedWithStrictContentSecurityPolicy() throws IOException {
-    String answer = ask("GET /", "Host: lb1:7780");
+    String response = sendRequest("GET /", "Host: lb1:7780");
 
-    assertThat(answer)
+    assertThat(response)
         .startsWith("HTTP/1.1 200 ")
         .containsIgnoringCase("Content-Type: text/html; charset=utf-8")
         .contains("default-src 'none'", "frame-ancestors 'none'", "require-trusted-types-for")
@@ -83,20 +83,20 @@ class StatusPageTest {
    */
   @Test
   void respondsWith200ToUnknownPaths() throws IOException {
-    assertThat(ask("GET /is/it/up", "Host: lb1")).startsWith("HTTP/1.1 200 ");
-    assertThat(ask("GET /-/healthy", "Host: lb1")).contains("Exporter is healthy.");
+    assertThat(sendRequest("GET /is/it/up", "Host: lb1")).startsWith("HTTP/1.1 200 ");
+    assertThat(sendRequest("GET /-/healthy", "Host: lb1")).contains("Exporter is healthy.");
   }
 
   @Test
   void servesStatusJsonForLocalHostHeader() throws IOException {
-    assertThat(ask("GET /status.json", "Host: 127.0.0.1:7780"))
+    assertThat(sendRequest("GET /status.json", "Host: 127.0.0.1:7780"))
         .startsWith("HTTP/1.1 200 ")
         .contains("\r\n\r\n{\"node\":\"<b>\"")
         .containsIgnoringCase("Content-Type: application/json")
         .containsIgnoringCase("X-Content-Type-Options: nosniff")
         .containsIgnoringCase("Cross-Origin-Resource-Policy: same-origin")
         .doesNotContainIgnoringCase("Access-Control-");
-    assertThat(ask("GET /behind/a/proxy/status.json", "Host: lb1"))
+    assertThat(sendRequest("GET /behind/a/proxy/status.json", "Host: lb1"))
         .contains("\r\n\r\n{\"node\":\"<b>\"");
   }
 
@@ -106,17 +106,18 @@ class StatusPageTest {
    */
   @Test
   void statusJsonIncludesThePageVersion() throws IOException {
-    Matcher edition = Pattern.compile("data-page=\"([^\"]+)\"").matcher(ask("GET /", "Host: lb1"));
+    Matcher edition =
+        Pattern.compile("data-page=\"([^\"]+)\"").matcher(sendRequest("GET /", "Host: lb1"));
 
     assertThat(edition.find()).isTrue();
-    assertThat(ask("GET /status.json", "Host: lb1"))
+    assertThat(sendRequest("GET /status.json", "Host: lb1"))
         .contains("\"page\":\"" + edition.group(1) + "\"");
   }
 
   @Test
   void rejectsJsonRequestsWithForeignHostHeader() throws IOException {
     for (String document : new String[] {"status.json", "hour.json", "day.json"}) {
-      assertThat(ask("GET /" + document, "Host: evil.example:7780"))
+      assertThat(sendRequest("GET /" + document, "Host: evil.example:7780"))
           .startsWith("HTTP/1.1 403 ")
           .contains("http://" + LOOPBACK.getHostAddress() + ":" + server.port() + "/")
           .doesNotContain("{");
@@ -127,23 +128,23 @@ class StatusPageTest {
   void historyStartsWithTheFirstSample() throws IOException {
     page.takeSample();
 
-    assertThat(ask("GET /hour.json", "Host: lb1"))
+    assertThat(sendRequest("GET /hour.json", "Host: lb1"))
         .contains("\"stepMs\":20000", "{\"path\":[\"http\",\"shop\"],\"values\":[7]}");
-    assertThat(ask("GET /day.json", "Host: lb1")).contains("\"stepMs\":480000");
+    assertThat(sendRequest("GET /day.json", "Host: lb1")).contains("\"stepMs\":480000");
   }
 
   @Test
   void headResponseHasNoBodyAndGzipReducesLength() throws IOException {
-    String plain = ask("HEAD /", "Host: lb1");
-    String packed = ask("HEAD /", "Host: lb1", "Accept-Encoding: gzip, br");
+    String plain = sendRequest("HEAD /", "Host: lb1");
+    String packed = sendRequest("HEAD /", "Host: lb1", "Accept-Encoding: gzip, br");
 
     assertThat(plain).startsWith("HTTP/1.1 200 ").endsWith("\r\n\r\n").doesNotContain("<html");
     assertThat(packed).containsIgnoringCase("Content-Encoding: gzip");
     assertThat(length(packed)).isLessThan(length(plain) / 2);
   }
 
-  private static int length(String answer) {
-    return answer
+  private static int length(String response) {
+    return response
         .lines()
         .filter(line -> line.toLowerCase(java.util.Locale.ROOT).startsWith("content-length: "))
         .mapToInt(line -> Integer.parseInt(line.substring("content-length: ".length())))

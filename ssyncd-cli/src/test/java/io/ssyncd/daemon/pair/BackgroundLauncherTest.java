@@ -29,10 +29,10 @@ class BackgroundLauncherTest {
 
   @Test
   void failedStartPrintsAndDeletesStartupLog() throws IOException {
-    Path said = Files.writeString(dir.resolve("ssyncd.log.start"), "no key\n");
-    background().printAndDeleteStartupOutput(said, false);
+    Path startupLog = Files.writeString(dir.resolve("ssyncd.log.start"), "no key\n");
+    background().printAndDeleteStartupOutput(startupLog, false);
     assertThat(err.toString(StandardCharsets.UTF_8)).isEqualTo("no key\n");
-    assertThat(said).doesNotExist();
+    assertThat(startupLog).doesNotExist();
   }
 
   /**
@@ -60,11 +60,11 @@ class BackgroundLauncherTest {
 
   @Test
   void keepsStartupLogIfTooLongOrUsedByAnotherDaemon() throws IOException {
-    Path said = Files.writeString(dir.resolve("ssyncd.log.start"), "x".repeat(100_000));
-    background().printAndDeleteStartupOutput(said, false);
-    assertThat(said).hasSize(100_000);
-    Files.writeString(said, "it runs already\n");
-    background().printAndDeleteStartupOutput(said, true);
-    assertThat(said).exists();
+    Path startupLog = Files.writeString(dir.resolve("ssyncd.log.start"), "x".repeat(100_000));
+    background().printAndDeleteStartupOutput(startupLog, false);
+    assertThat(startupLog).hasSize(100_000);
+    Files.writeString(startupLog, "it runs already\n");
+    background().printAndDeleteStartupOutput(startupLog, true);
+    assertThat(startupLog).exists();
   }
 }

@@ -13,16 +13,18 @@ import org.junit.jupiter.api.Test;
 class ErrorTextTest {
   @Test
   void addsTheReasonToABarePath() {
-    assertThat(ErrorText.of(new AccessDeniedException("/a"))).isEqualTo("/a: permission denied");
-    assertThat(ErrorText.of(new FileSystemException("/a", null, "Read-only file system")))
+    assertThat(ErrorText.describe(new AccessDeniedException("/a")))
+        .isEqualTo("/a: permission denied");
+    assertThat(ErrorText.describe(new FileSystemException("/a", null, "Read-only file system")))
         .isEqualTo("/a: Read-only file system");
   }
 
   @Test
   void omitsClassNames() {
-    assertThat(ErrorText.of(new IOException(new IOException("Broken pipe"))))
+    assertThat(ErrorText.describe(new IOException(new IOException("Broken pipe"))))
         .isEqualTo("Broken pipe");
-    assertThat(ErrorText.of(new ClosedChannelException())).doesNotContain("Exception", "null");
+    assertThat(ErrorText.describe(new ClosedChannelException()))
+        .doesNotContain("Exception", "null");
   }
 
   @Test

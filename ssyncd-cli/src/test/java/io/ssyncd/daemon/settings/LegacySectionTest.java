@@ -30,7 +30,7 @@ class LegacySectionTest {
     return SettingsFile.read(file);
   }
 
-  private void refuses(String lines, String... words) {
+  private void assertRejected(String lines, String... words) {
     assertThatThrownBy(() -> read(lines))
         .isInstanceOfSatisfying(
             SettingsException.class,
@@ -55,21 +55,22 @@ class LegacySectionTest {
   void legacySocketMustBeAnAbsolutePath() throws Exception {
     assertThat(read("control.legacy-socket = /tmp/ssyncd_path").legacy().socket())
         .contains(Path.of("/tmp/ssyncd_path"));
-    refuses("control.legacy-socket = ssyncd_path", "control.legacy-socket", "absolute");
+    assertRejected("control.legacy-socket = ssyncd_path", "control.legacy-socket", "absolute");
   }
 
   @Test
   void rejectsRaftPortAndMissingOrUnrestrictedAllowList() {
-    refuses(
+    assertRejected(
         "legacy { listen = \"127.0.0.9:7777\", allow = [\"10.0.0.2\"] }", "legacy.listen", "7777");
-    refuses("legacy { listen = \"127.0.0.1:7779\" }", "legacy.allow", "is missing");
-    refuses(
+    assertRejected("legacy { listen = \"127.0.0.1:7779\" }", "legacy.allow", "is missing");
+    assertRejected(
         "legacy { listen = \"127.0.0.1:7779\", allow = [\"0.0.0.0/0\"] }",
         "legacy.allow",
         "0.0.0.0/0");
-    refuses("legacy { allow = [\"10.0.0.2\"] }", "legacy.listen", "is missing");
-    refuses("legacy { listen = here, allow = [\"10.0.0.2\"] }", "legacy.listen", "HOST:PORT");
-    refuses(
+    assertRejected("legacy { allow = [\"10.0.0.2\"] }", "legacy.listen", "is missing");
+    assertRejected(
+        "legacy { listen = here, allow = [\"10.0.0.2\"] }", "legacy.listen", "HOST:PORT");
+    assertRejected(
         "legacy { listen = \"127.0.0.1:7779\", allow = [\"10.0.0.2\"], alow = 1 }",
         "legacy.alow",
         "did you mean allow");

@@ -26,7 +26,7 @@ final class ReleasedConfigs {
   }
 
   /** Returns the configuration files in the directory recorded for a release. */
-  static List<Path> in(Path baseline) throws IOException {
+  static List<Path> listConfigFiles(Path baseline) throws IOException {
     try (Stream<Path> files = Files.list(baseline)) {
       return files.filter(file -> file.toString().endsWith(".conf")).sorted().toList();
     }

@@ -73,7 +73,7 @@ class ReleasedSettingsTest {
   @MethodSource(RECORDED)
   void baselineFilesSetEveryKeyOfTheRelease(String release) throws Exception {
     List<List<String>> set = new ArrayList<>();
-    for (Path config : ReleasedConfigs.in(baseline(release))) {
+    for (Path config : ReleasedConfigs.listConfigFiles(baseline(release))) {
       ConfigFactory.parseFile(config.toFile())
           .resolve()
           .getConfig("ssyncd")
@@ -101,7 +101,7 @@ class ReleasedSettingsTest {
   @ParameterizedTest
   @MethodSource(RECORDED)
   void valuesAndDefaultsMatchThoseOfTheRelease(String release) throws Exception {
-    List<Path> files = ReleasedConfigs.in(baseline(release));
+    List<Path> files = ReleasedConfigs.listConfigFiles(baseline(release));
     assertThat(files).isNotEmpty();
     for (Path config : files) {
       assertThat(Files.readAllLines(ReleasedConfigs.valuesFile(config)))
@@ -113,7 +113,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsTheNode(String release) throws Exception {
+  void readsNodeSettings(String release) throws Exception {
     Settings settings = read(release);
     NodeConfig node = settings.node();
     assertThat(node.dataDirectory()).isEqualTo(Path.of("/var/lib/ssyncd"));
@@ -131,7 +131,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsTheCluster(String release) throws Exception {
+  void readsClusterSettings(String release) throws Exception {
     LogConfig log = read(release).node().log();
     assertThat(log.member()).isEqualTo("lb1");
     assertThat(log.cluster()).isEqualTo("prod");
@@ -150,7 +150,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsTheListeners(String release) throws Exception {
+  void readsListenerSettings(String release) throws Exception {
     Settings settings = read(release);
     assertThat(settings.control().socket()).isEqualTo(Path.of("/run/ssyncd/ssyncd.sock"));
     assertThat(settings.control().mode()).isEqualTo(PosixFilePermissions.fromString("rw-rw----"));
@@ -164,7 +164,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(ALL)
-  void readsThePromotion(String release) throws Exception {
+  void readsPromotionSettings(String release) throws Exception {
     Settings settings = read(release);
     NodeConfig.Promotion promotion = settings.node().promotion();
     assertThat(promotion.write()).containsExactly(Kind.RECENT, Kind.HTTP);
@@ -190,14 +190,14 @@ class ReleasedSettingsTest {
   @MethodSource(ALL)
   void readsFarmAndRecentTableSettings(String release) throws Exception {
     Settings settings = read(release);
-    NodeConfig.Materialise kept = settings.node().materialise();
-    assertThat(kept.keeps(Feed.farm("shop"))).isTrue();
-    assertThat(kept.keeps(Feed.farm("api"))).isFalse();
-    assertThat(kept.keeps(Feed.RECENT)).isTrue();
-    assertThat(kept.pauses())
+    NodeConfig.Materialise standbySync = settings.node().materialise();
+    assertThat(standbySync.keeps(Feed.farm("shop"))).isTrue();
+    assertThat(standbySync.keeps(Feed.farm("api"))).isFalse();
+    assertThat(standbySync.keeps(Feed.RECENT)).isTrue();
+    assertThat(standbySync.pauses())
         .containsEntry(Kind.HTTP, Duration.ofSeconds(32))
         .containsEntry(Kind.RECENT, Duration.ofSeconds(2));
-    assertThat(kept.cpuPercent()).isEqualTo(11);
+    assertThat(standbySync.cpuPercent()).isEqualTo(11);
     PoundEndpoints pounds = settings.kind(PoundEndpoints.class);
     assertThat(pounds.configuration("shop")).contains(Path.of("/etc/pound/shop.cfg"));
     PoundLinkConfig shop = pounds.link("shop");

@@ -450,10 +450,10 @@ class SettingsFileTest {
 
   @Test
   void standbySyncIsEnabledByDefaultAndConfigurable() throws Exception {
-    NodeConfig.Materialise silent = SettingsFile.read(file(MINIMAL_CONFIG)).node().materialise();
+    NodeConfig.Materialise defaults = SettingsFile.read(file(MINIMAL_CONFIG)).node().materialise();
     assertThat(List.of(Feed.farm("shop"), Feed.RECENT, new Feed(Kind.NFT, Feed.ALL_TABLES)))
-        .allMatch(silent::keeps);
-    NodeConfig.Materialise kept =
+        .allMatch(defaults::keeps);
+    NodeConfig.Materialise standbySync =
         SettingsFile.read(
                 file(
                     MINIMAL_CONFIG
@@ -469,14 +469,14 @@ class SettingsFileTest {
                         """))
             .node()
             .materialise();
-    assertThat(kept.keeps(Feed.farm("idle"))).isTrue();
-    assertThat(kept.keeps(Feed.farm("busy"))).isFalse();
-    assertThat(kept.keeps(Feed.farm("started-by-hand"))).isTrue();
-    assertThat(kept.keeps(Feed.RECENT)).isFalse();
-    assertThat(kept.pauses())
+    assertThat(standbySync.keeps(Feed.farm("idle"))).isTrue();
+    assertThat(standbySync.keeps(Feed.farm("busy"))).isFalse();
+    assertThat(standbySync.keeps(Feed.farm("started-by-hand"))).isTrue();
+    assertThat(standbySync.keeps(Feed.RECENT)).isFalse();
+    assertThat(standbySync.pauses())
         .containsEntry(Kind.HTTP, Duration.ofSeconds(7))
         .containsEntry(Kind.RECENT, Duration.ofSeconds(1));
-    assertThat(kept.cpuPercent()).isEqualTo(25);
+    assertThat(standbySync.cpuPercent()).isEqualTo(25);
     assertThatThrownBy(
             () -> SettingsFile.read(file(MINIMAL_CONFIG + "ssyncd.recent.materialise = always")))
         .hasMessageContaining(

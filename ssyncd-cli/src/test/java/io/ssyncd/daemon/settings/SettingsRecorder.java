@@ -21,7 +21,7 @@ public final class SettingsRecorder {
         baseline.resolve("keys.txt"),
         SettingsReference.all().stream().map(Setting::path).sorted().toList());
     ReleasedConfigs configs = new ReleasedConfigs(Path.of(args[1]));
-    for (Path config : ReleasedConfigs.in(baseline)) {
+    for (Path config : ReleasedConfigs.listConfigFiles(baseline)) {
       Files.write(ReleasedConfigs.valuesFile(config), configs.values(config));
     }
   }

@@ -54,8 +54,8 @@ record DatasetCatalogue(
      * is an ancestor of the live dataset.
      */
     static ReplicaState notDiverged(
-        @Nullable Generation held, @Nullable Generation needed, long lastContactMs) {
-      return new ReplicaState(held, /* diverged= */ false, needed, lastContactMs);
+        @Nullable Generation newestGeneration, @Nullable Generation needed, long lastContactMs) {
+      return new ReplicaState(newestGeneration, /* diverged= */ false, needed, lastContactMs);
     }
 
     Stream<Generation> incrementalBases() {

@@ -32,11 +32,11 @@ final class DatasetCatalogueTable {
    */
   static final int MAX_DATASETS = 255;
 
-  private volatile SortedMap<String, DatasetCatalogue> sets = new TreeMap<>();
+  private volatile SortedMap<String, DatasetCatalogue> catalogues = new TreeMap<>();
 
   /** Returns a dataset's catalogue, or null if its replication has not been started. */
   @Nullable DatasetCatalogue get(String set) {
-    return sets.get(set);
+    return catalogues.get(set);
   }
 
   static byte[] encodeEntry(String set, @Nullable DatasetCatalogue before, DatasetCatalogue next) {
@@ -54,7 +54,7 @@ final class DatasetCatalogueTable {
           "a Raft log entry for a dataset has the unsupported format " + (entry[0] & 0xFF));
     }
     try {
-      DataInput in = DatasetCodec.openMessage(entry);
+      DataInput in = DatasetCodec.openMessageForReading(entry);
       return compareAndSet(in.readUTF(), in.readLong(), DatasetCodec.readCatalogue(in), epoch);
     } catch (IOException e) {
       return Outcome.MALFORMED;
@@ -68,16 +68,16 @@ final class DatasetCatalogueTable {
     if (next.equals(get(set))) {
       return Outcome.DUPLICATE;
     }
-    SortedMap<String, DatasetCatalogue> all = new TreeMap<>(sets);
+    SortedMap<String, DatasetCatalogue> all = new TreeMap<>(catalogues);
     if (digestOf(all.put(set, next)) != before || all.size() > MAX_DATASETS) {
       return Outcome.CONFLICT;
     }
-    sets = all;
+    catalogues = all;
     return Outcome.APPLIED;
   }
 
   byte[] snapshot() {
-    SortedMap<String, DatasetCatalogue> now = sets;
+    SortedMap<String, DatasetCatalogue> now = catalogues;
     return DatasetCodec.encodeMessage(
         out -> {
           out.writeByte(now.size());
@@ -89,12 +89,12 @@ final class DatasetCatalogueTable {
   }
 
   void restore(byte[] snapshot) throws IOException {
-    DataInput in = DatasetCodec.openMessage(snapshot);
+    DataInput in = DatasetCodec.openMessageForReading(snapshot);
     SortedMap<String, DatasetCatalogue> read = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       read.put(in.readUTF(), DatasetCodec.readCatalogue(in));
     }
-    sets = read;
+    catalogues = read;
   }
 
   long digest() {

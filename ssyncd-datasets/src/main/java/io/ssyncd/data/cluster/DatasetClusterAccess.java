@@ -108,14 +108,14 @@ final class DatasetClusterAccess {
     return balancers().stream().anyMatch(each -> each.name().equals(name) && each.reachable());
   }
 
-  Optional<DatasetMemberStatus> memberStatus(String of) {
-    return Optional.ofNullable(link.notices().get(of)).flatMap(DatasetMemberStatus::decode);
+  Optional<DatasetMemberStatus> lastReportedStatus(String memberName) {
+    return Optional.ofNullable(link.notices().get(memberName)).flatMap(DatasetMemberStatus::decode);
   }
 
   DatasetStreamClient connect(String to) throws IOException {
     String host =
         link.host(to).orElseThrow(() -> new IOException(to + " is not a member of the cluster"));
-    int port = memberStatus(to).map(DatasetMemberStatus::port).orElse(config.port());
+    int port = lastReportedStatus(to).map(DatasetMemberStatus::port).orElse(config.port());
     return new DatasetStreamClient(
         to,
         new InetSocketAddress(logConfig.self().host(), 0),

@@ -41,9 +41,9 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   private final DataConfig config;
   private final LogConfig logConfig;
   private final Function<Dataset, DatasetDriver> drivers;
-  private final DatasetApplications writers;
+  private final DatasetApplications applications;
   private final DatasetCatalogueTable table = new DatasetCatalogueTable();
-  private volatile @Nullable DatasetSupervisor sets;
+  private volatile @Nullable DatasetSupervisor supervisor;
 
   private interface IoTask {
     void run() throws IOException;
@@ -54,15 +54,15 @@ public final class DatasetClusterService implements ClusterService, Datasets {
       DataConfig config,
       LogConfig logConfig,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplications writers) {
+      DatasetApplications applications) {
     this.config = config;
     this.logConfig = logConfig;
     this.drivers = drivers;
-    this.writers = writers;
+    this.applications = applications;
   }
 
   private DatasetSupervisor requireStarted() {
-    return Objects.requireNonNull(sets, "dataset replication has not started yet");
+    return Objects.requireNonNull(supervisor, "dataset replication has not started yet");
   }
 
   @Override
@@ -72,35 +72,35 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public void start(ClusterLink link) {
-    sets =
+    supervisor =
         new DatasetSupervisor(
             new DatasetClusterAccess(config, logConfig, link, table),
             logConfig.self().witness() ? List.of() : config.sets(),
             drivers,
-            writers);
+            applications);
     requireStarted().start();
   }
 
   @Override
-  public Generation start(String set, boolean force) throws IOException {
+  public Generation startReplication(String set, boolean force) throws IOException {
     return BlockingWaits.awaitResult(requireStarted().requireWorker(set).startReplication(force));
   }
 
   @Override
-  public Generation snapshot(String set) throws IOException {
-    return requireStarted().snapshot(set).newest();
+  public Generation takeSnapshot(String set) throws IOException {
+    return requireStarted().takeSnapshotOnLeader(set).newest();
   }
 
   @Override
   public Generation pull(String set) throws IOException {
-    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).pull());
+    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).submitPull());
   }
 
   @Override
-  public List<String> drop(String name, boolean dryRun) throws IOException {
-    for (DatasetWorker loop : requireStarted().loops.values()) {
-      if (loop.diskStatus().preservedCopies().contains(name)) {
-        return BlockingWaits.awaitResult(loop.drop(name, dryRun));
+  public List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
+    for (DatasetWorker worker : requireStarted().workers.values()) {
+      if (worker.diskStatus().preservedCopies().contains(name)) {
+        return BlockingWaits.awaitResult(worker.submitDropPreservedCopy(name, dryRun));
       }
     }
     throw DatasetException.refused(
@@ -112,7 +112,9 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public List<DatasetStatus> status() {
-    return requireStarted().view.names().stream().map(requireStarted().view::status).toList();
+    return requireStarted().view.datasetNames().stream()
+        .map(requireStarted().view::status)
+        .toList();
   }
 
   @Override
@@ -123,40 +125,41 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   @Override
   public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
     return CompletableFuture.allOf(
-        requireStarted().loops.values().stream()
-            .map(loop -> loop.onPromoted(epoch, fence))
+        requireStarted().workers.values().stream()
+            .map(worker -> worker.onPromoted(epoch, fence))
             .toArray(CompletableFuture[]::new));
   }
 
   @Override
   public Map<String, Readiness> readiness() {
-    DatasetSupervisor host = sets;
+    DatasetSupervisor currentSupervisor = supervisor;
     Map<String, Readiness> subjects = new TreeMap<>();
-    if (host == null || logConfig.self().witness()) {
+    if (currentSupervisor == null || logConfig.self().witness()) {
       return subjects;
     }
-    for (String set : host.view.names()) {
+    for (String set : currentSupervisor.view.datasetNames()) {
       DatasetCatalogue catalogue = table.get(set);
-      DatasetWorker loop = host.loops.get(set);
+      DatasetWorker worker = currentSupervisor.workers.get(set);
       if (catalogue != null) {
         subjects.put(
             "dataset " + set,
-            loop == null
+            worker == null
                 ? Readiness.unavailable("the dataset is missing from data.sets on this member")
-                : loop.readiness(catalogue, host.view.isIncomplete(set, catalogue)));
+                : worker.readiness(
+                    catalogue, currentSupervisor.view.hasUnreplicatedParts(set, catalogue)));
       }
     }
     return subjects;
   }
 
   @Override
-  public long lag(String of) {
-    return requireStarted().view.names().stream()
+  public long lag(String memberName) {
+    return requireStarted().view.datasetNames().stream()
         .flatMap(set -> requireStarted().catalogue(set).stream())
         .mapToLong(
             now ->
                 now.generations().stream()
-                    .filter(each -> each.isAfter(now.newestHeldBy(of)))
+                    .filter(each -> each.isAfter(now.newestHeldBy(memberName)))
                     .count())
         .sum();
   }
@@ -168,7 +171,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public CompletionStage<Void> afterTransfer(String successor) {
-    return runInBackground(() -> requireStarted().awaitLive(successor));
+    return runInBackground(() -> requireStarted().awaitDatasetsLiveOn(successor));
   }
 
   private static CompletionStage<Void> runInBackground(IoTask step) {
@@ -215,6 +218,6 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public void close() {
-    Optional.ofNullable(sets).ifPresent(DatasetSupervisor::close);
+    Optional.ofNullable(supervisor).ifPresent(DatasetSupervisor::close);
   }
 }

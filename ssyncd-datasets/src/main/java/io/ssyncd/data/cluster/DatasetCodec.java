@@ -56,7 +56,7 @@ final class DatasetCodec {
     return bytes.toByteArray();
   }
 
-  static DataInput openMessage(byte[] message) throws IOException {
+  static DataInput openMessageForReading(byte[] message) throws IOException {
     DataInput in = new DataInputStream(new ByteArrayInputStream(message));
     int format = in.readUnsignedByte();
     if (format != FORMAT) {

@@ -29,8 +29,8 @@ final class DatasetLeader {
   private final String name;
   private final DatasetClusterAccess cluster;
   private final LocalDataset local;
-  private final DatasetReplicaUpdater follower;
-  private final DatasetApplications writers;
+  private final DatasetReplicaUpdater replicaUpdater;
+  private final DatasetApplications applications;
   private final LocalDatasetState state;
   private volatile @Nullable Term latestTerm;
 
@@ -51,14 +51,14 @@ final class DatasetLeader {
   DatasetLeader(
       DatasetClusterAccess cluster,
       LocalDataset local,
-      DatasetReplicaUpdater follower,
-      DatasetApplications writers,
+      DatasetReplicaUpdater replicaUpdater,
+      DatasetApplications applications,
       LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
-    this.follower = follower;
-    this.writers = writers;
+    this.replicaUpdater = replicaUpdater;
+    this.applications = applications;
     this.state = state;
   }
 
@@ -93,10 +93,10 @@ final class DatasetLeader {
    * generation.
    *
    * @param force whether to restart replication if it has already been started
-   * @param scheduleStep schedules a replication cycle; called once the start is committed to the
+   * @param scheduleCycle schedules a replication cycle; called once the start is committed to the
    *     Raft log, so that replication continues even if the rest of this method fails
    */
-  Generation start(boolean force, Runnable scheduleStep) throws IOException {
+  Generation start(boolean force, Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
     DatasetCatalogue before = cluster.catalogue(name);
     if (before != null && !force) {
@@ -107,7 +107,7 @@ final class DatasetLeader {
               + " data");
     }
     Term term = requireLeadership();
-    local.disk.check();
+    local.disk.checkHostRequirements();
     local.disk.recover(term.epoch());
     String id = local.disk.adopt(term.epoch());
     Generation first =
@@ -124,7 +124,7 @@ final class DatasetLeader {
             List.of(first),
             new TreeMap<>()));
     state.liveEpoch = 0;
-    scheduleStep.run();
+    scheduleCycle.run();
     Generation captured = commitSnapshot(term, SyncMode.ROUTINE);
     state.diskStatus = local.disk.diskStatus();
     return captured;
@@ -163,7 +163,7 @@ final class DatasetLeader {
       log.info("Dataset {} is live (writable) on this member: {}.", name, catalogue.origin());
       state.liveEpoch = term.epoch();
       state.hasData = true;
-      writers.onDatasetLive(name);
+      applications.onDatasetLive(name);
       term.ready().complete(null);
     } else {
       // Remount any child dataset that was unmounted, because files written to its bare mount point
@@ -171,7 +171,7 @@ final class DatasetLeader {
       local.disk.goLive(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {
-      local.requireSpace(catalogue, cluster::isReachable);
+      local.requireFreeSpace(catalogue, cluster::isReachable);
     }
     DatasetCatalogue next =
         catalogue
@@ -183,8 +183,8 @@ final class DatasetLeader {
   }
 
   private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
-    if (takeover == null || !takeover.startsFrom(catalogue)) {
-      takeover = new DatasetTakeover(cluster, local, follower, catalogue);
+    if (takeover == null || !takeover.isBasedOn(catalogue)) {
+      takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {
       return takeover.run(epoch);
@@ -202,7 +202,7 @@ final class DatasetLeader {
    */
   void awaitApplicationsStopped(BooleanSupplier abort) throws IOException {
     if (!BlockingWaits.pollUntil(
-        () -> writers.haveStopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
+        () -> applications.haveStopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
       log.warn(
           "Dataset {}: the hooks did not finish within {} s. Taking the dataset offline anyway.",
           name,

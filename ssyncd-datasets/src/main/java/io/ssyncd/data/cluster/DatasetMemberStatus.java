@@ -49,15 +49,15 @@ record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
   /** Decodes a status message. Returns an empty result if this release cannot read it. */
   static Optional<DatasetMemberStatus> decode(Bytes bytes) {
     try {
-      DataInput in = DatasetCodec.openMessage(bytes.toArray());
-      DatasetMemberStatus notice = new DatasetMemberStatus(in.readUnsignedShort(), new TreeMap<>());
+      DataInput in = DatasetCodec.openMessageForReading(bytes.toArray());
+      DatasetMemberStatus status = new DatasetMemberStatus(in.readUnsignedShort(), new TreeMap<>());
       for (int left = in.readUnsignedByte(); left > 0; left--) {
         String set = in.readUTF();
         int live = in.readUnsignedByte();
         int trouble = in.readUnsignedByte();
-        notice.sets.put(set, new State(live > 0, trouble > 0, trouble == 2, live == 2));
+        status.sets.put(set, new State(live > 0, trouble > 0, trouble == 2, live == 2));
       }
-      return Optional.of(notice);
+      return Optional.of(status);
     } catch (IOException e) {
       return Optional.empty();
     }

@@ -11,21 +11,21 @@ import java.time.Duration;
  */
 final class DatasetReadiness {
   private final DatasetClusterAccess cluster;
-  private final DatasetReplicaUpdater follower;
+  private final DatasetReplicaUpdater replicaUpdater;
   private final LocalDatasetState state;
 
   /**
    * Checks the age of the local replica. Callers must synchronize on this object, because it is not
    * thread-safe.
    */
-  private final ReplicaAgeCheck age;
+  private final ReplicaAgeCheck ageCheck;
 
   DatasetReadiness(
-      DatasetClusterAccess cluster, DatasetReplicaUpdater follower, LocalDatasetState state) {
+      DatasetClusterAccess cluster, DatasetReplicaUpdater replicaUpdater, LocalDatasetState state) {
     this.cluster = cluster;
-    this.follower = follower;
+    this.replicaUpdater = replicaUpdater;
     this.state = state;
-    this.age = new ReplicaAgeCheck(cluster.config.snapshotInterval());
+    this.ageCheck = new ReplicaAgeCheck(cluster.config.snapshotInterval());
   }
 
   /**
@@ -37,13 +37,13 @@ final class DatasetReadiness {
    */
   Readiness evaluate(DatasetCatalogue catalogue, boolean incomplete) {
     Exception lastFailure = state.failure;
-    Readiness copy;
-    synchronized (age) {
-      copy =
-          age.evaluate(
+    Readiness replicaReadiness;
+    synchronized (ageCheck) {
+      replicaReadiness =
+          ageCheck.evaluate(
               catalogue,
               cluster.self,
-              follower.pulledBytes.sum(),
+              replicaUpdater.pulledBytes.sum(),
               lastFailure != null,
               System.nanoTime());
     }
@@ -62,14 +62,14 @@ final class DatasetReadiness {
     }
     if (!catalogue.liveMember().equals(cluster.self)) {
       if (!state.diskStatus.obstacles().isEmpty()
-          || (lastFailure != null && follower.isLivePathBlocked())) {
+          || (lastFailure != null && replicaUpdater.isLivePathBlocked())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"
                 + " (data-failed)");
       }
       if (incomplete) {
-        copy =
-            copy.worseOf(
+        replicaReadiness =
+            replicaReadiness.worseOf(
                 Readiness.notReady(
                     "the replica lacks the subvolumes or mounts that are nested in the dataset on "
                         + catalogue.liveMember()
@@ -77,8 +77,8 @@ final class DatasetReadiness {
       }
     }
     return state.inspected
-        ? copy
-        : copy.worseOf(
+        ? replicaReadiness
+        : replicaReadiness.worseOf(
             Readiness.catchingUp(
                 "ssyncd has not yet checked this member's replica of the dataset",
                 0,

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps this member's replica of a dataset up to date by pulling from the leader. Runs on the
- * dataset's thread, except for {@link #cancelOlderThan}.
+ * dataset's thread, except for {@link #cancelTransferFromEarlierEpoch}.
  */
 final class DatasetReplicaUpdater {
   final LongAdder pulledBytes = new LongAdder();
@@ -60,7 +60,7 @@ final class DatasetReplicaUpdater {
    * Aborts the running transfer if it began before the given leader epoch. The former leader may
    * have crashed, and the transfer would otherwise block for the read timeout of one minute.
    */
-  void cancelOlderThan(long epoch) {
+  void cancelTransferFromEarlierEpoch(long epoch) {
     ActiveConnection now = activeConnection;
     if (now != null && now.epoch() < epoch) {
       now.remote().close();
@@ -71,30 +71,31 @@ final class DatasetReplicaUpdater {
   Generation updateReplica(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     boolean cleared = false;
     try {
-      local.vacateLiveLocation(catalogue);
+      local.takeLiveDatasetOffline(catalogue);
       local.rewindToCommonAncestor(catalogue);
       cleared = true;
     } finally {
       livePathBlocked = !cleared;
     }
-    Generation holds = local.newestComplete(catalogue);
-    if (catalogue.newest().isAfter(holds)
+    Generation heldGeneration = local.findNewestCompleteGeneration(catalogue);
+    if (catalogue.newest().isAfter(heldGeneration)
         || catalogue.newest().isAfter(catalogue.newestHeldBy(cluster.self))) {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
-        Optional<OfferedGeneration> offered = leader.requestOffer(holds, interruptedGeneration);
+        Optional<OfferedGeneration> offered =
+            leader.requestOffer(heldGeneration, interruptedGeneration);
         interruptedGeneration = null;
         if (offered.isPresent()) {
           if (mode == SyncMode.ROUTINE) {
-            local.requireSpace(catalogue, cluster::isReachable);
+            local.requireFreeSpace(catalogue, cluster::isReachable);
           }
-          holds = pull(offered.get(), catalogue);
-          leader.reportHeldGeneration(holds);
+          heldGeneration = pull(offered.get(), catalogue);
+          leader.reportHeldGeneration(heldGeneration);
         }
       }
       cluster.awaitReadBarrier();
     }
-    if (holds == null) {
+    if (heldGeneration == null) {
       throw new IOException(
           catalogue.liveMember() + " has no complete snapshot of the dataset to send");
     }
@@ -104,15 +105,15 @@ final class DatasetReplicaUpdater {
             // Prune only if the leader is unchanged, because a new leader may have discarded the
             // pulled generation.
             .epoch()) {
-      local.prune(now, holds);
+      local.prune(now, heldGeneration);
       if (mode
           == SyncMode
               // Free space even if nothing was pulled, because another dataset may need the space.
               .ROUTINE) {
-        local.requireSpace(now, cluster::isReachable);
+        local.requireFreeSpace(now, cluster::isReachable);
       }
     }
-    return holds;
+    return heldGeneration;
   }
 
   private Generation pull(OfferedGeneration offered, DatasetCatalogue catalogue)

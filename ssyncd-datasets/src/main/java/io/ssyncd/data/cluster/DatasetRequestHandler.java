@@ -20,14 +20,14 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
   private static final int TIMEOUT_SECONDS = 60;
 
   private final DatasetClusterAccess cluster;
-  private final Map<String, DatasetWorker> sets;
+  private final Map<String, DatasetWorker> workers;
   private final Map<Requester, SnapshotOffer> offers = new ConcurrentHashMap<>();
 
   private record Requester(String member, String set) {}
 
-  DatasetRequestHandler(DatasetClusterAccess cluster, Map<String, DatasetWorker> sets) {
+  DatasetRequestHandler(DatasetClusterAccess cluster, Map<String, DatasetWorker> workers) {
     this.cluster = cluster;
-    this.sets = sets;
+    this.workers = workers;
   }
 
   @Override
@@ -35,10 +35,10 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
     if (cluster.balancers().stream().noneMatch(each -> each.name().equals(member))) {
       throw DatasetException.refused(member + " is not a balancer in this cluster");
     }
-    DataInput in = DatasetCodec.openMessage(request);
+    DataInput in = DatasetCodec.openMessageForReading(request);
     int kind = in.readUnsignedByte();
     Requester requester = new Requester(member, in.readUTF());
-    DatasetWorker set = sets.get(requester.set());
+    DatasetWorker set = workers.get(requester.set());
     if (set == null) {
       throw DatasetException.refused(
           "the requested dataset is not configured on the sending member");
@@ -47,8 +47,8 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       case RemoteDatasetClient.OFFER ->
           sendOffer(
               requester,
-              await(
-                  set.offer(
+              awaitWithKeepAlives(
+                  set.submitOfferRequest(
                       member,
                       DatasetCodec.readOptionalGeneration(in),
                       DatasetCodec.readOptionalGeneration(in)),
@@ -56,8 +56,12 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
               to);
       case RemoteDatasetClient.RELEASE ->
           sendOffer(
-              requester, await(set.release(in.readLong(), DatasetCodec.readCatalogue(in)), to), to);
-      case RemoteDatasetClient.SNAPSHOT -> to.write(await(set.snapshot(), to).encode());
+              requester,
+              awaitWithKeepAlives(
+                  set.submitReleaseRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
+              to);
+      case RemoteDatasetClient.SNAPSHOT ->
+          to.write(awaitWithKeepAlives(set.submitSnapshot(), to).encode());
       case RemoteDatasetClient.SEND ->
           Optional.ofNullable(offers.get(requester))
               .orElseThrow(
@@ -91,7 +95,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
    * Waits for a task, and sends a keep-alive to the requester every second. After a timeout or
    * disconnect, cancels the task if it has not started.
    */
-  private static <T> T await(Future<T> work, OutputStream to) throws IOException {
+  private static <T> T awaitWithKeepAlives(Future<T> work, OutputStream to) throws IOException {
     try {
       for (int i = 0; i < TIMEOUT_SECONDS; i++) {
         if (BlockingWaits.pollUntil(work::isDone, Duration.ofSeconds(1))) {

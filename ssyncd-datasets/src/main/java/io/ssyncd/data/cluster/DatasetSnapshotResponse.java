@@ -21,7 +21,7 @@ record DatasetSnapshotResponse(Generation newest, boolean incomplete) {
   }
 
   static DatasetSnapshotResponse decode(byte[] response) throws IOException {
-    DataInput in = DatasetCodec.openMessage(response);
+    DataInput in = DatasetCodec.openMessageForReading(response);
     Generation newest = DatasetCodec.readGeneration(in);
     try {
       return new DatasetSnapshotResponse(newest, in.readBoolean());

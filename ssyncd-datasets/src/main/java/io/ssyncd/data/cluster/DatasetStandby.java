@@ -13,20 +13,20 @@ final class DatasetStandby {
   private final String name;
   private final DatasetClusterAccess cluster;
   private final LocalDataset local;
-  private final DatasetReplicaUpdater follower;
+  private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
   DatasetStandby(
       DatasetClusterAccess cluster,
       LocalDataset local,
-      DatasetReplicaUpdater follower,
+      DatasetReplicaUpdater replicaUpdater,
       DatasetLeader leader,
       LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
-    this.follower = follower;
+    this.replicaUpdater = replicaUpdater;
     this.leader = leader;
     this.state = state;
   }
@@ -37,7 +37,7 @@ final class DatasetStandby {
    * @return the replica's newest generation, or null if the dataset is not writable on another
    *     member that is the current leader
    */
-  @Nullable Generation sync(SyncMode mode) throws IOException {
+  @Nullable Generation syncReplica(SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.liveMember().equals(cluster.self)) {
       // This member is the former leader, and keeps the dataset writable until a new leader
@@ -48,15 +48,17 @@ final class DatasetStandby {
       state.liveEpoch = 0;
       leader.awaitApplicationsStopped(cluster.link::leads);
     }
-    return catalogue.epoch() == cluster.epoch() ? follower.updateReplica(catalogue, mode) : null;
+    return catalogue.epoch() == cluster.epoch()
+        ? replicaUpdater.updateReplica(catalogue, mode)
+        : null;
   }
 
   /**
    * Pulls the newest committed snapshot generation at an operator's request.
    *
-   * @param scheduleStep schedules a regular replication cycle, which then runs after the transfer
+   * @param scheduleCycle schedules a regular replication cycle, which then runs after the transfer
    */
-  Generation forcePull(Runnable scheduleStep) throws IOException {
+  Generation forcePull(Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
     Generation newest = cluster.requireCatalogue(name).newest();
     if (cluster.requireCatalogue(name).liveMember().equals(cluster.self)) {
@@ -66,12 +68,12 @@ final class DatasetStandby {
               + " is live on this member (this is the writable copy), so there is nothing to"
               + " pull");
     }
-    scheduleStep.run();
+    scheduleCycle.run();
     // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
     // snapshot.
     for (int i = 0; i < 2; i++) {
       local.disk.recover(cluster.epoch());
-      Generation held = sync(SyncMode.FORCED);
+      Generation held = syncReplica(SyncMode.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;
       }

@@ -21,61 +21,66 @@ import java.util.TreeSet;
  * Builds dataset status and warnings from the Raft log, the members' status messages and the local
  * workers.
  */
-record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker> loops) {
+record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker> workers) {
   private static final Duration ADVANCE_WARNING = Duration.ofDays(1);
   private static final int MAX_NAMED = 5;
 
   /** Returns the names of the datasets on this member and on all reachable balancers. */
-  SortedSet<String> names() {
+  SortedSet<String> datasetNames() {
     SortedSet<String> names = new TreeSet<>();
     cluster.config.sets().forEach(set -> names.add(set.name()));
     cluster.balancers().stream()
         .filter(ClusterLink.Member::reachable)
-        .flatMap(each -> cluster.memberStatus(each.name()).stream())
-        .forEach(notice -> names.addAll(notice.sets().keySet()));
+        .flatMap(each -> cluster.lastReportedStatus(each.name()).stream())
+        .forEach(memberStatus -> names.addAll(memberStatus.sets().keySet()));
     return names;
   }
 
   /** Returns whether the dataset is writable on the current leader. */
-  boolean isServing(String set) {
+  boolean isLiveOnLeader(String set) {
     DatasetCatalogue catalogue = cluster.catalogue(set);
     return catalogue != null
         && catalogue.epoch() == cluster.epoch()
         && cluster.isReachable(catalogue.liveMember())
-        && state(catalogue.liveMember(), set).filter(DatasetMemberStatus.State::live).isPresent();
+        && datasetStateOn(catalogue.liveMember(), set)
+            .filter(DatasetMemberStatus.State::live)
+            .isPresent();
   }
 
   /**
    * Returns whether the leader's copy of the dataset has nested mounts or subvolumes that are not
    * replicated.
    */
-  boolean isIncomplete(String set, DatasetCatalogue catalogue) {
+  boolean hasUnreplicatedParts(String set, DatasetCatalogue catalogue) {
     return cluster.isReachable(catalogue.liveMember())
-        && state(catalogue.liveMember(), set)
+        && datasetStateOn(catalogue.liveMember(), set)
             .filter(DatasetMemberStatus.State::incomplete)
             .isPresent();
   }
 
   DatasetStatus status(String set) {
     Optional<DatasetCatalogue> catalogue = Optional.ofNullable(cluster.catalogue(set));
-    Optional<DatasetWorker> loop = Optional.ofNullable(loops.get(set));
+    Optional<DatasetWorker> worker = Optional.ofNullable(workers.get(set));
     return new DatasetStatus(
         set,
         catalogue.map(DatasetCatalogue::liveMember).orElse(null),
-        isServing(set),
+        isLiveOnLeader(set),
         cluster.balancers().stream()
             .filter(ClusterLink.Member::reachable)
             .map(ClusterLink.Member::name)
             .filter(
-                member -> state(member, set).filter(DatasetMemberStatus.State::failing).isPresent())
+                member ->
+                    datasetStateOn(member, set)
+                        .filter(DatasetMemberStatus.State::failing)
+                        .isPresent())
             .toList(),
         catalogue.map(DatasetCatalogue::origin).orElse(""),
         catalogue.map(DatasetCatalogue::generations).orElse(List.of()),
         catalogue.map(its -> replicaStatuses(set, its)).orElse(List.of()),
         diskStatus(set).preservedCopies(),
         diskStatus(set).freeBytes(),
-        loop.map(its -> its.follower.pulledBytes.sum()).orElse(0L),
-        loop.map(its -> its.failures.sum()).orElse(0L));
+        worker.map(its -> its.replicaUpdater.pulledBytes.sum()).orElse(0L),
+        worker.map(its -> its.failures.sum()).orElse(0L));
   }
 
   private List<DatasetStatus.Replica> replicaStatuses(String set, DatasetCatalogue catalogue) {
@@ -89,18 +94,21 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
       String set, DatasetCatalogue catalogue, ClusterLink.Member member) {
     DatasetCatalogue.ReplicaState copy = catalogue.replicas().get(member.name());
     Generation newest = catalogue.newest();
-    boolean lost = state(member.name(), set).filter(DatasetMemberStatus.State::empty).isPresent();
+    boolean lost =
+        datasetStateOn(member.name(), set).filter(DatasetMemberStatus.State::empty).isPresent();
     if (copy == null || copy.newestComplete() == null || lost) {
       return new DatasetStatus.Replica(
           member.name(), member.reachable(), State.NONE, null, null, newest.totalWrittenBytes());
     }
-    Generation holds = copy.newestComplete();
-    Generation common = copy.incrementalBases().findFirst().orElse(holds);
+    Generation heldGeneration = copy.newestComplete();
+    Generation common = copy.incrementalBases().findFirst().orElse(heldGeneration);
     return new DatasetStatus.Replica(
         member.name(),
         member.reachable(),
-        copy.diverged() ? State.DIVERGED : newest.isAfter(holds) ? State.BEHIND : State.SAME,
-        holds.name(),
+        copy.diverged()
+            ? State.DIVERGED
+            : newest.isAfter(heldGeneration) ? State.BEHIND : State.SAME,
+        heldGeneration.name(),
         elapsedSince(common.confirmedMs()),
         Math.max(0, newest.totalWrittenBytes() - common.totalWrittenBytes()));
   }
@@ -108,14 +116,16 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   List<Warning> warnings(String set) {
     List<Warning> all = new ArrayList<>(localWarnings(set));
     for (ClusterLink.Member member : cluster.balancers()) {
-      if (member.reachable() && state(member.name(), set).isEmpty()) {
+      if (member.reachable() && datasetStateOn(member.name(), set).isEmpty()) {
         all.add(
             WarningCatalogue.DATA_DIFFER.with(
                 member.name() + " does not have dataset " + set + " in data.sets",
                 WarningField.MEMBER.withValue(member.name())));
       } else if (member.reachable()
           && !member.self()
-          && state(member.name(), set).filter(DatasetMemberStatus.State::failing).isPresent()) {
+          && datasetStateOn(member.name(), set)
+              .filter(DatasetMemberStatus.State::failing)
+              .isPresent()) {
         all.add(
             WarningCatalogue.DATA_BEHIND.with(
                 "dataset "
@@ -133,7 +143,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
               "dataset " + set + " has not been started, so none of its data is replicated"));
       return all;
     }
-    if (!isServing(set)) {
+    if (!isLiveOnLeader(set)) {
       all.add(
           WarningCatalogue.DATA_NOT_LIVE.with(
               "dataset "
@@ -191,11 +201,11 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
 
   private List<Warning> localWarnings(String set) {
     List<Warning> all = new ArrayList<>();
-    Optional.ofNullable(loops.get(set))
+    Optional.ofNullable(workers.get(set))
         .map(DatasetWorker::failure)
-        .ifPresent(failure -> all.add(warning(set, failure)));
-    DatasetDriver.DiskStatus facts = diskStatus(set);
-    if (!facts.preservedCopies().isEmpty()) {
+        .ifPresent(failure -> all.add(failureToWarning(set, failure)));
+    DatasetDriver.DiskStatus localDiskStatus = diskStatus(set);
+    if (!localDiskStatus.preservedCopies().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_ASIDE.with(
               "dataset "
@@ -204,35 +214,35 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
                   + " dataset. The preserved copies are in data.sets."
                   + set
                   + ".copies: "
-                  + String.join(", ", facts.preservedCopies())));
+                  + String.join(", ", localDiskStatus.preservedCopies())));
     }
-    if (!facts.unreplicated().isEmpty()) {
+    if (!localDiskStatus.unreplicated().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_NESTED.with(
               "dataset "
                   + set
                   + ": these nested subvolumes or mounts are not replicated: "
-                  + joinFirstNames(facts.unreplicated())));
+                  + joinFirstNames(localDiskStatus.unreplicated())));
     }
     DatasetCatalogue catalogue = cluster.catalogue(set);
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
-      if (!facts.strayPaths().isEmpty()) {
+      if (!localDiskStatus.strayPaths().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_STRAY.with(
                 "dataset "
                     + set
                     + ": this standby has local files at "
-                    + joinFirstNames(facts.strayPaths())
+                    + joinFirstNames(localDiskStatus.strayPaths())
                     + ". They are not replicated, and if this member takes over, ssyncd will move"
                     + " them out of the way into a preserved copy."));
       }
-      if (!facts.obstacles().isEmpty()) {
+      if (!localDiskStatus.obstacles().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_FAILED.with(
                 "dataset "
                     + set
                     + " would fail to go live (become writable) on this member: "
-                    + joinFirstNames(facts.obstacles())));
+                    + joinFirstNames(localDiskStatus.obstacles())));
       }
     }
     return all;
@@ -244,7 +254,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         + (shown < all.size() ? " and " + (all.size() - shown) + " more" : "");
   }
 
-  private static Warning warning(String set, Exception failure) {
+  private static Warning failureToWarning(String set, Exception failure) {
     String text = "dataset " + set + ": " + failure.getMessage();
     return switch (DatasetException.reasonOf(failure)) {
       case FULL -> WarningCatalogue.DATA_FULL.with(text);
@@ -254,15 +264,15 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   }
 
   private DatasetDriver.DiskStatus diskStatus(String set) {
-    return Optional.ofNullable(loops.get(set))
+    return Optional.ofNullable(workers.get(set))
         .map(DatasetWorker::diskStatus)
         .orElse(DatasetDriver.DiskStatus.UNKNOWN);
   }
 
-  private Optional<DatasetMemberStatus.State> state(String member, String set) {
+  private Optional<DatasetMemberStatus.State> datasetStateOn(String member, String set) {
     return member.equals(cluster.self)
-        ? Optional.ofNullable(loops.get(set)).map(DatasetWorker::state)
-        : cluster.memberStatus(member).map(notice -> notice.sets().get(set));
+        ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::state)
+        : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.sets().get(set));
   }
 
   private static Duration elapsedSince(long ms) {

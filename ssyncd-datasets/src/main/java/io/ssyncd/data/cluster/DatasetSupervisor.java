@@ -53,8 +53,8 @@ final class DatasetSupervisor {
 
   final DatasetClusterAccess cluster;
   final DatasetStatusView view;
-  final SortedMap<String, DatasetWorker> loops = new TreeMap<>();
-  private final ScheduledExecutorService ticks =
+  final SortedMap<String, DatasetWorker> workers = new TreeMap<>();
+  private final ScheduledExecutorService scheduler =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("data"));
   private final Map<String, List<Object>> lastObservedState = new HashMap<>();
   private volatile @Nullable DatasetStreamServer server;
@@ -63,40 +63,42 @@ final class DatasetSupervisor {
 
   DatasetSupervisor(
       DatasetClusterAccess cluster,
-      List<Dataset> held,
+      List<Dataset> localDatasets,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplications writers) {
+      DatasetApplications applications) {
     this.cluster = cluster;
-    this.view = new DatasetStatusView(cluster, loops);
-    held.forEach(
+    this.view = new DatasetStatusView(cluster, workers);
+    localDatasets.forEach(
         set ->
-            loops.put(
+            workers.put(
                 set.name(),
                 new DatasetWorker(
                     cluster,
                     new LocalDataset(set.name(), drivers.apply(set), cluster.config),
-                    writers)));
+                    applications)));
   }
 
   void start() {
-    if (!loops.isEmpty()) {
-      loops.values().forEach(DatasetWorker::startThread);
-      var unused = ticks.scheduleWithFixedDelay(this::tick, 0, TICK_MS, TimeUnit.MILLISECONDS);
+    if (!workers.isEmpty()) {
+      workers.values().forEach(DatasetWorker::startThread);
+      var unused =
+          scheduler.scheduleWithFixedDelay(
+              this::publishStatusAndWakeWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void tick() {
+  private void publishStatusAndWakeWorkers() {
     try {
       long epoch = cluster.epoch();
       SortedMap<String, DatasetMemberStatus.State> states = new TreeMap<>();
-      loops.forEach(
-          (name, loop) -> {
-            loop.follower.cancelOlderThan(epoch);
-            states.put(name, loop.state());
-            if (view.isServing(name)) {
-              loop.clearGoLiveFailure();
+      workers.forEach(
+          (name, worker) -> {
+            worker.replicaUpdater.cancelTransferFromEarlierEpoch(epoch);
+            states.put(name, worker.state());
+            if (view.isLiveOnLeader(name)) {
+              worker.clearTakeoverFailure();
             }
-            wakeIfChanged(name, loop, epoch);
+            wakeIfChanged(name, worker, epoch);
           });
       cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
       ensureListening();
@@ -112,7 +114,7 @@ final class DatasetSupervisor {
    * Wakes a dataset's worker thread if the leader epoch or the list of snapshots has changed.
    * Progress reports from standbys and this member's own snapshots do not wake the worker.
    */
-  private void wakeIfChanged(String name, DatasetWorker loop, long epoch) {
+  private void wakeIfChanged(String name, DatasetWorker worker, long epoch) {
     DatasetCatalogue now = cluster.catalogue(name);
     if (now != null) {
       List<Object> observedState =
@@ -121,7 +123,7 @@ final class DatasetSupervisor {
               : List.of(
                   epoch, now.epoch(), now.generations().stream().map(Generation::name).toList());
       if (!observedState.equals(lastObservedState.put(name, observedState))) {
-        loop.wake();
+        worker.wake();
       }
     }
   }
@@ -131,8 +133,8 @@ final class DatasetSupervisor {
     try {
       if (now != null && !now.isClosed()) {
         now.closeStalledConnections();
-      } else if (!ticks.isShutdown()) {
-        server = cluster.listen(new DatasetRequestHandler(cluster, loops));
+      } else if (!scheduler.isShutdown()) {
+        server = cluster.listen(new DatasetRequestHandler(cluster, workers));
         listenFailure = null;
       }
     } catch (IOException e) {
@@ -149,7 +151,7 @@ final class DatasetSupervisor {
   List<Warning> warnings() {
     return Stream.concat(
             Stream.ofNullable(listenFailure),
-            view.names().stream()
+            view.datasetNames().stream()
                 .flatMap(
                     set ->
                         view.warnings(set).stream()
@@ -161,22 +163,22 @@ final class DatasetSupervisor {
   }
 
   DatasetWorker requireWorker(String set) throws DatasetException {
-    DatasetWorker loop = loops.get(set);
-    if (loop == null) {
+    DatasetWorker worker = workers.get(set);
+    if (worker == null) {
       throw DatasetException.refused(
           cluster.self
               + " has no dataset with that name. Configured datasets: "
-              + (loops.isEmpty() ? "none" : String.join(", ", loops.keySet())));
+              + (workers.isEmpty() ? "none" : String.join(", ", workers.keySet())));
     }
-    return loop;
+    return worker;
   }
 
-  DatasetSnapshotResponse snapshot(String set) throws IOException {
-    DatasetWorker loop = requireWorker(set);
+  DatasetSnapshotResponse takeSnapshotOnLeader(String set) throws IOException {
+    DatasetWorker worker = requireWorker(set);
     cluster.awaitReadBarrier();
     String live = cluster.requireCatalogue(set).liveMember();
     if (live.equals(cluster.self)) {
-      return BlockingWaits.awaitResult(loop.snapshot());
+      return BlockingWaits.awaitResult(worker.submitSnapshot());
     }
     try (RemoteDatasetClient remote =
         new RemoteDatasetClient(cluster, live, set, cluster.throttle, new LongAdder())) {
@@ -190,12 +192,12 @@ final class DatasetSupervisor {
    */
   void prepareSuccessor(String successor) throws IOException {
     long began = System.nanoTime();
-    for (String set : loops.keySet().stream().filter(view::isServing).toList()) {
-      boolean knownIncomplete = view.isIncomplete(set, cluster.requireCatalogue(set));
+    for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
+      boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
         // Cancel the handover if the snapshot reveals a new unreplicated mount or subvolume,
         // because the successor's readiness was checked without that knowledge.
-        if (snapshot(set).incomplete() && !knownIncomplete) {
+        if (takeSnapshotOnLeader(set).incomplete() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "
                   + set
@@ -228,13 +230,14 @@ final class DatasetSupervisor {
     }
   }
 
-  void awaitLive(String successor) throws IOException {
+  void awaitDatasetsLiveOn(String successor) throws IOException {
     Predicate<String> live =
         set ->
             catalogue(set)
-                .map(now -> now.liveMember().equals(successor) && view.isServing(set))
+                .map(now -> now.liveMember().equals(successor) && view.isLiveOnLeader(set))
                 .orElse(true);
-    if (!BlockingWaits.pollUntil(() -> loops.keySet().stream().allMatch(live), HANDOVER_TIMEOUT)) {
+    if (!BlockingWaits.pollUntil(
+        () -> workers.keySet().stream().allMatch(live), HANDOVER_TIMEOUT)) {
       throw new IOException(
           "leadership was handed to "
               + successor
@@ -252,13 +255,13 @@ final class DatasetSupervisor {
    * has pulled the datasets that were writable on this member, or a timeout expires.
    */
   void close() {
-    loops.values().forEach(DatasetWorker::stopCycles);
+    workers.values().forEach(DatasetWorker::stopCycles);
     DatasetStreamServer port = server;
     try {
       if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
         long began = System.nanoTime();
         BooleanSupplier allReleased =
-            () -> loops.values().stream().noneMatch(DatasetWorker::awaitsReleaseRequest);
+            () -> workers.values().stream().noneMatch(DatasetWorker::isAwaitingReleaseRequest);
         if (!BlockingWaits.pollUntil(
                 () ->
                     (allReleased.getAsBoolean()
@@ -276,9 +279,9 @@ final class DatasetSupervisor {
           "Stopped waiting for the next leader to pull the final snapshots of the datasets.", e);
     }
     synchronized (this) {
-      ticks.shutdownNow();
+      scheduler.shutdownNow();
       Optional.ofNullable(server).ifPresent(DatasetStreamServer::close);
     }
-    loops.values().forEach(DatasetWorker::close);
+    workers.values().forEach(DatasetWorker::close);
   }
 }

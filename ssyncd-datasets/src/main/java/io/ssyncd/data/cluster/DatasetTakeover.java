@@ -26,7 +26,7 @@ final class DatasetTakeover {
 
   private final DatasetClusterAccess cluster;
   private final LocalDataset local;
-  private final DatasetReplicaUpdater follower;
+  private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetCatalogue catalogue;
 
   /**
@@ -46,16 +46,16 @@ final class DatasetTakeover {
   DatasetTakeover(
       DatasetClusterAccess cluster,
       LocalDataset local,
-      DatasetReplicaUpdater follower,
+      DatasetReplicaUpdater replicaUpdater,
       DatasetCatalogue catalogue) {
     this.cluster = cluster;
     this.local = local;
-    this.follower = follower;
+    this.replicaUpdater = replicaUpdater;
     this.catalogue = catalogue;
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean startsFrom(DatasetCatalogue present) {
+  boolean isBasedOn(DatasetCatalogue present) {
     return catalogue.equals(present);
   }
 
@@ -65,17 +65,17 @@ final class DatasetTakeover {
    */
   DatasetCatalogue run(long inEpoch) throws IOException {
     epoch = inEpoch;
-    boolean wasHere = catalogue.liveMember().equals(cluster.self);
+    boolean wasLiveLocally = catalogue.liveMember().equals(cluster.self);
     DatasetCatalogue next;
-    if (wasHere && local.hasLiveDataset(catalogue)) {
+    if (wasLiveLocally && local.hasLiveDataset(catalogue)) {
       next = catalogue.withEpoch(epoch);
     } else {
-      Generation from = fetchNewestGeneration(wasHere);
+      Generation from = fetchNewestGeneration(wasLiveLocally);
       next =
           catalogue.afterTakeover(
               epoch,
               cluster.self,
-              local.prepare(from, catalogue),
+              local.prepareToGoLive(from, catalogue),
               from,
               System.currentTimeMillis());
     }
@@ -84,16 +84,17 @@ final class DatasetTakeover {
     return next;
   }
 
-  private Generation fetchNewestGeneration(boolean wasHere) throws IOException {
-    local.vacateLiveLocation(catalogue);
+  private Generation fetchNewestGeneration(boolean wasLiveLocally) throws IOException {
+    local.takeLiveDatasetOffline(catalogue);
     local.rewindToCommonAncestor(catalogue);
-    newestLocal = wasHere ? local.lastTaken(catalogue) : newestCompleteLocally();
+    newestLocal =
+        wasLiveLocally ? local.findLastTakenGeneration(catalogue) : findNewestLocalGeneration();
     if (newestLocal == null) {
       // This member has no replica and a full transfer is slow, so pull while the previous leader
       // still serves the dataset.
       pullNewest();
     }
-    if (!wasHere) {
+    if (!wasLiveLocally) {
       // Request the dataset from the previous leader even if that member has left Raft, because a
       // stopping daemon waits for this request.
       pull(catalogue.liveMember(), remote -> remote.requestRelease(epoch, catalogue));
@@ -110,10 +111,10 @@ final class DatasetTakeover {
    * earlier attempt pulled counts even if the Raft log does not list it, because the sending member
    * may be gone.
    */
-  private @Nullable Generation newestCompleteLocally() throws IOException {
+  private @Nullable Generation findNewestLocalGeneration() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
         ? newestLocal
-        : local.newestComplete(catalogue);
+        : local.findNewestCompleteGeneration(catalogue);
   }
 
   private void pullNewest() throws IOException {
@@ -125,10 +126,10 @@ final class DatasetTakeover {
   }
 
   private void pull(String member, OfferRequest request) throws IOException {
-    Long giveUpNanos = null;
+    Long retryDeadlineNanos = null;
     boolean hasNewer = member.equals(catalogue.liveMember());
     while (true) {
-      try (RemoteDatasetClient remote = follower.connect(member, epoch, throttle)) {
+      try (RemoteDatasetClient remote = replicaUpdater.connect(member, epoch, throttle)) {
         OfferedGeneration offered = request.send(remote).orElse(null);
         if (offered != null && offered.generation().isAfter(newestLocal)) {
           hasNewer = true;
@@ -147,10 +148,12 @@ final class DatasetTakeover {
           throw e;
         }
         local.disk.recover(epoch);
-        newestLocal = newestCompleteLocally();
-        giveUpNanos =
-            giveUpNanos == null ? System.nanoTime() + RETRY_TIMEOUT.toNanos() : giveUpNanos;
-        if (System.nanoTime() - giveUpNanos > 0
+        newestLocal = findNewestLocalGeneration();
+        retryDeadlineNanos =
+            retryDeadlineNanos == null
+                ? System.nanoTime() + RETRY_TIMEOUT.toNanos()
+                : retryDeadlineNanos;
+        if (System.nanoTime() - retryDeadlineNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
             // Fail the first attempt, so that another member can become leader. The next attempt

@@ -42,7 +42,7 @@ final class DatasetWorker {
   private static final Duration IDLE_INTERVAL = Duration.ofMinutes(1);
   private static final int MAX_PENDING_TASKS = 256;
 
-  final DatasetReplicaUpdater follower;
+  final DatasetReplicaUpdater replicaUpdater;
   final LongAdder failures = new LongAdder();
   private final String name;
   private final DatasetClusterAccess cluster;
@@ -60,15 +60,16 @@ final class DatasetWorker {
 
   private final Backoff retryDelay = new Backoff(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
 
-  DatasetWorker(DatasetClusterAccess cluster, LocalDataset local, DatasetApplications writers) {
+  DatasetWorker(
+      DatasetClusterAccess cluster, LocalDataset local, DatasetApplications applications) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
-    this.follower = new DatasetReplicaUpdater(cluster, local);
-    this.leader = new DatasetLeader(cluster, local, follower, writers, state);
-    this.standby = new DatasetStandby(cluster, local, follower, leader, state);
+    this.replicaUpdater = new DatasetReplicaUpdater(cluster, local);
+    this.leader = new DatasetLeader(cluster, local, replicaUpdater, applications, state);
+    this.standby = new DatasetStandby(cluster, local, replicaUpdater, leader, state);
     this.offers = new SnapshotOffers(cluster, local, leader, state);
-    this.readiness = new DatasetReadiness(cluster, follower, state);
+    this.readiness = new DatasetReadiness(cluster, replicaUpdater, state);
     this.thread = Threads.newDaemon("data-" + name, this::run);
   }
 
@@ -123,7 +124,7 @@ final class DatasetWorker {
    * Forgets that this member failed to take over the dataset, so that the member may try again.
    * Called once the dataset is writable on the current leader.
    */
-  void clearGoLiveFailure() {
+  void clearTakeoverFailure() {
     state.takeoverFailed = false;
   }
 
@@ -131,7 +132,7 @@ final class DatasetWorker {
    * Returns whether the dataset was last writable on this member and no newer leader has requested
    * its handover yet.
    */
-  boolean awaitsReleaseRequest() {
+  boolean isAwaitingReleaseRequest() {
     DatasetCatalogue catalogue = cluster.catalogue(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
@@ -142,15 +143,15 @@ final class DatasetWorker {
     return submit(() -> leader.start(force, this::wake));
   }
 
-  Future<DatasetSnapshotResponse> snapshot() {
+  Future<DatasetSnapshotResponse> submitSnapshot() {
     return submit(leader::forceSnapshot);
   }
 
-  Future<Generation> pull() {
+  Future<Generation> submitPull() {
     return submit(() -> standby.forcePull(this::wake));
   }
 
-  Future<List<String>> drop(String preservedCopy, boolean dryRun) {
+  Future<List<String>> submitDropPreservedCopy(String preservedCopy, boolean dryRun) {
     return submit(
         () -> {
           List<String> gone = local.disk.dropPreservedCopy(preservedCopy, dryRun);
@@ -163,23 +164,23 @@ final class DatasetWorker {
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
    * SnapshotOffers#offer}.
    */
-  Future<Optional<OfferedGeneration>> offer(
-      String member, @Nullable Generation holds, @Nullable Generation toResume) {
-    return submit(() -> offers.offer(member, holds, toResume));
+  Future<Optional<OfferedGeneration>> submitOfferRequest(
+      String member, @Nullable Generation heldGeneration, @Nullable Generation toResume) {
+    return submit(() -> offers.offer(member, heldGeneration, toResume));
   }
 
   /**
    * Queues a new leader's request to hand over the dataset on the dataset's thread. See {@link
    * SnapshotOffers#release}.
    */
-  Future<Optional<OfferedGeneration>> release(long epoch, DatasetCatalogue catalogue) {
+  Future<Optional<OfferedGeneration>> submitReleaseRequest(long epoch, DatasetCatalogue catalogue) {
     return submit(() -> offers.release(epoch, catalogue));
   }
 
   /** Stops the periodic replication cycles. Requests from other members are still served. */
   void stopCycles() {
     stopping = true;
-    follower.cancelOlderThan(Long.MAX_VALUE);
+    replicaUpdater.cancelTransferFromEarlierEpoch(Long.MAX_VALUE);
   }
 
   void close() {
@@ -203,13 +204,13 @@ final class DatasetWorker {
     try {
       while (true) {
         if (cycleDue.getAndSet(false) || System.nanoTime() - nextNanos >= 0) {
-          local.disk.beginStep();
+          local.disk.beginCycle();
           Duration pause = stopping ? IDLE_INTERVAL : runCycle();
           nextNanos = System.nanoTime() + pause.toNanos();
         }
         FutureTask<?> task = pendingTasks.poll(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         if (task != null) {
-          local.disk.beginStep();
+          local.disk.beginCycle();
           task.run();
         }
       }
@@ -223,7 +224,7 @@ final class DatasetWorker {
     long epoch = cluster.epoch();
     long began = System.nanoTime();
     try {
-      Duration pause = reconcile();
+      Duration pause = replicateOnce();
       state.failure = null;
       retryDelay.reset();
       return pause;
@@ -248,9 +249,9 @@ final class DatasetWorker {
     }
   }
 
-  private Duration reconcile() throws IOException {
+  private Duration replicateOnce() throws IOException {
     if (cluster.catalogue(name) == null) {
-      local.disk.check();
+      local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
     }
     try {
@@ -272,12 +273,13 @@ final class DatasetWorker {
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
       }
-      Generation holds = standby.sync(SyncMode.ROUTINE);
-      if (holds != null) {
+      Generation heldGeneration = standby.syncReplica(SyncMode.ROUTINE);
+      if (heldGeneration != null) {
         state.hasData = true;
       }
       return cluster.link.leads()
-              || (holds != null && cluster.requireCatalogue(name).newest().isAfter(holds))
+              || (heldGeneration != null
+                  && cluster.requireCatalogue(name).newest().isAfter(heldGeneration))
           ? MIN_RETRY_DELAY
           : IDLE_INTERVAL;
     } finally {
@@ -291,7 +293,7 @@ final class DatasetWorker {
       // Check explicitly, because an idle standby runs no other command that would reveal a missing
       // disk or a missing zfs or btrfs program.
       if (state.liveEpoch == 0 || state.failure != null) {
-        local.disk.check();
+        local.disk.checkHostRequirements();
       }
       local.disk.recover(catalogue.epoch());
       // If an operator replaced the writable dataset, still report that this member has data. The
@@ -299,7 +301,7 @@ final class DatasetWorker {
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))
-              || local.newestComplete(catalogue) != null;
+              || local.findNewestCompleteGeneration(catalogue) != null;
     } catch (IOException e) {
       state.hasData = false;
       state.liveEpoch = 0;

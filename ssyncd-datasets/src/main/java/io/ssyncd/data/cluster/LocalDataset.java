@@ -39,7 +39,7 @@ final class LocalDataset {
    * Returns the newest snapshot generation that is complete on this disk and is an ancestor of the
    * leader's copy, or null if there is none.
    */
-  @Nullable Generation newestComplete(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     return catalogue
         .lineage()
@@ -74,14 +74,14 @@ final class LocalDataset {
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
     // The previous snapshot is no longer complete if a child dataset has been renamed or destroyed
     // since it was taken.
-    boolean whole = held.contains(last.snapshot());
-    if (whole && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
+    boolean complete = held.contains(last.snapshot());
+    if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
     }
     GenerationName next = nextGenerationName(catalogue.epoch(), last.name().number(), held);
-    boolean based = held.stream().anyMatch(each -> each.name().equals(last.name()));
-    long bytes = disk.takeSnapshot(next, based ? last.name() : null);
-    if (whole && bytes == 0) {
+    boolean hasBase = held.stream().anyMatch(each -> each.name().equals(last.name()));
+    long bytes = disk.takeSnapshot(next, hasBase ? last.name() : null);
+    if (complete && bytes == 0) {
       disk.prune(Set.of(next), catalogue.incrementalBases());
       return same;
     }
@@ -96,10 +96,10 @@ final class LocalDataset {
    * Takes the writable dataset offline, so that a new leader can take it over. Returns its final
    * snapshot generation, or null if this disk has none.
    */
-  @Nullable Generation release(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation releaseToNewLeader(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
-      vacateLiveLocation(catalogue);
-      return lastTaken(catalogue);
+      takeLiveDatasetOffline(catalogue);
+      return findLastTakenGeneration(catalogue);
     }
     try {
       disk.takeOffline(catalogue.epoch());
@@ -121,15 +121,16 @@ final class LocalDataset {
    * Returns the last snapshot generation that this member took as the leader, even if it was never
    * committed to the Raft log.
    */
-  @Nullable Generation lastTaken(DatasetCatalogue catalogue) throws IOException {
-    return uncommittedGeneration(catalogue, disk.snapshots()).orElse(newestComplete(catalogue));
+  @Nullable Generation findLastTakenGeneration(DatasetCatalogue catalogue) throws IOException {
+    return uncommittedGeneration(catalogue, disk.snapshots())
+        .orElse(findNewestCompleteGeneration(catalogue));
   }
 
   /**
    * Takes offline any dataset that occupies the path of the writable copy. Changes since its last
    * snapshot are saved in a local snapshot that is not replicated.
    */
-  void vacateLiveLocation(DatasetCatalogue catalogue) throws IOException {
+  void takeLiveDatasetOffline(DatasetCatalogue catalogue) throws IOException {
     if (disk.liveId() == null) {
       return;
     }
@@ -176,7 +177,7 @@ final class LocalDataset {
    * Prepares a complete snapshot generation to become the writable dataset, and returns the ID that
    * the writable dataset will have.
    */
-  String prepare(Generation from, DatasetCatalogue catalogue) throws IOException {
+  String prepareToGoLive(Generation from, DatasetCatalogue catalogue) throws IOException {
     rewind(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
     return disk.prepareToGoLive(from.name(), catalogue.epoch());
   }
@@ -214,8 +215,8 @@ final class LocalDataset {
    * Deletes the snapshots that are older than the given complete generation and are no longer
    * listed in the catalogue.
    */
-  void prune(DatasetCatalogue catalogue, Generation whole) throws IOException {
-    Set<GenerationName> obsolete = new HashSet<>(generationsBefore(whole, disk.snapshots()));
+  void prune(DatasetCatalogue catalogue, Generation complete) throws IOException {
+    Set<GenerationName> obsolete = new HashSet<>(generationsBefore(complete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));
     if (!obsolete.isEmpty()) {
       disk.prune(obsolete, catalogue.incrementalBases());
@@ -229,15 +230,16 @@ final class LocalDataset {
    * @param reachable selects the members whose base snapshots are kept, so that those members need
    *     no full transfer
    */
-  void requireSpace(DatasetCatalogue catalogue, Predicate<String> reachable) throws IOException {
-    DatasetDriver.DiskStatus facts = disk.diskStatus();
-    if (facts.freeBytes() >= facts.totalBytes() / 100 * config.minFreePercent()) {
+  void requireFreeSpace(DatasetCatalogue catalogue, Predicate<String> reachable)
+      throws IOException {
+    DatasetDriver.DiskStatus diskStatus = disk.diskStatus();
+    if (diskStatus.freeBytes() >= diskStatus.totalBytes() / 100 * config.minFreePercent()) {
       return;
     }
-    Generation whole = newestComplete(catalogue);
+    Generation complete = findNewestCompleteGeneration(catalogue);
     List<DatasetSnapshot> held = disk.snapshots();
     List<GenerationName> prunable =
-        new ArrayList<>(whole == null ? List.of() : generationsBefore(whole, held));
+        new ArrayList<>(complete == null ? List.of() : generationsBefore(complete, held));
     catalogue.replicas().entrySet().stream()
         .filter(copy -> reachable.test(copy.getKey()))
         .flatMap(copy -> copy.getValue().incrementalBases())
@@ -251,15 +253,15 @@ final class LocalDataset {
     }
     throw new DatasetException(
         DatasetException.Reason.FULL,
-        facts.freeBytes() / 1_000_000
+        diskStatus.freeBytes() / 1_000_000
             + " MB of free space is less than data.min-free. Old snapshots are being deleted, and"
             + " replication is paused. If you delete files, the latest snapshots still hold their"
             + " data. To free that space, run ssyncdctl data snapshot and ssyncdctl data pull");
   }
 
   private static List<GenerationName> generationsBefore(
-      Generation whole, List<DatasetSnapshot> held) {
-    return held.subList(0, Math.max(0, held.indexOf(whole.snapshot()))).stream()
+      Generation complete, List<DatasetSnapshot> held) {
+    return held.subList(0, Math.max(0, held.indexOf(complete.snapshot()))).stream()
         .map(DatasetSnapshot::name)
         .toList();
   }

@@ -62,12 +62,12 @@ final class RemoteDatasetClient implements AutoCloseable {
    *     still has it
    */
   Optional<OfferedGeneration> requestOffer(
-      @Nullable Generation holds, @Nullable Generation toResume) throws IOException {
-    return exchangeForOffer(
+      @Nullable Generation heldGeneration, @Nullable Generation toResume) throws IOException {
+    return sendRequestAndReadOffer(
         encodeRequest(
             OFFER,
             out -> {
-              DatasetCodec.writeOptional(out, holds);
+              DatasetCodec.writeOptional(out, heldGeneration);
               DatasetCodec.writeOptional(out, toResume);
             }));
   }
@@ -76,8 +76,8 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Reports this member's newest snapshot generation to the other member, without pulling a newer
    * one.
    */
-  void reportHeldGeneration(Generation holds) throws IOException {
-    var unused = requestOffer(holds, null);
+  void reportHeldGeneration(Generation heldGeneration) throws IOException {
+    var unused = requestOffer(heldGeneration, null);
   }
 
   /**
@@ -86,7 +86,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    */
   Optional<OfferedGeneration> requestRelease(long epoch, DatasetCatalogue catalogue)
       throws IOException {
-    return exchangeForOffer(
+    return sendRequestAndReadOffer(
         encodeRequest(
             RELEASE,
             out -> {
@@ -99,8 +99,9 @@ final class RemoteDatasetClient implements AutoCloseable {
     return DatasetSnapshotResponse.decode(client.sendRequest(encodeRequest(SNAPSHOT, out -> {})));
   }
 
-  private Optional<OfferedGeneration> exchangeForOffer(byte[] encodedRequest) throws IOException {
-    DataInput in = DatasetCodec.openMessage(client.sendRequest(encodedRequest));
+  private Optional<OfferedGeneration> sendRequestAndReadOffer(byte[] encodedRequest)
+      throws IOException {
+    DataInput in = DatasetCodec.openMessageForReading(client.sendRequest(encodedRequest));
     Generation generation = DatasetCodec.readOptionalGeneration(in);
     if (generation == null) {
       return Optional.empty();

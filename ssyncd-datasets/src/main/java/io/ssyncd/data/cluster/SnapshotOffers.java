@@ -46,7 +46,9 @@ final class SnapshotOffers {
     Generation complete =
         preferredAvailable
             ? preferred
-            : catalogue.newest().isAfter(held) ? local.newestComplete(catalogue) : null;
+            : catalogue.newest().isAfter(held)
+                ? local.findNewestCompleteGeneration(catalogue)
+                : null;
     Generation newer = complete != null && complete.isAfter(held) ? complete : null;
     if (catalogue.liveMember().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
       cluster.commit(
@@ -76,13 +78,13 @@ final class SnapshotOffers {
     state.releasedToEpoch = epoch;
     state.liveEpoch = 0;
     local.disk.recover(epoch);
-    return prepareOffer(local.release(catalogue));
+    return prepareOffer(local.releaseToNewLeader(catalogue));
   }
 
   private Optional<OfferedGeneration> prepareOffer(@Nullable Generation generation)
       throws IOException {
     return generation == null
         ? Optional.empty()
-        : Optional.of(new OfferedGeneration(generation, local.disk.offer(generation.name())));
+        : Optional.of(new OfferedGeneration(generation, local.disk.createOffer(generation.name())));
   }
 }

@@ -94,11 +94,12 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void check() throws IOException {
-    Path above = Objects.requireNonNull(live.getParent());
-    Path beside = Files.exists(copies) ? copies : Objects.requireNonNull(copies.getParent());
-    String mount = DatasetMountInfo.mountPointContaining(above);
-    if (!mount.equals(DatasetMountInfo.mountPointContaining(beside))) {
+  public void checkHostRequirements() throws IOException {
+    Path liveParent = Objects.requireNonNull(live.getParent());
+    Path copiesOrParent =
+        Files.exists(copies) ? copies : Objects.requireNonNull(copies.getParent());
+    String mount = DatasetMountInfo.mountPointContaining(liveParent);
+    if (!mount.equals(DatasetMountInfo.mountPointContaining(copiesOrParent))) {
       throw DatasetException.refused(live + " and " + copies + " must be on the same btrfs mount");
     }
     if (isSubvolume(live) && !mount.equals(DatasetMountInfo.mountPointContaining(live))) {
@@ -110,20 +111,20 @@ final class BtrfsDriver implements DatasetDriver {
     btrfs.run(
         "filesystem",
         "df",
-        above.toString()); // This command fails unless the file system is btrfs.
+        liveParent.toString()); // This command fails unless the file system is btrfs.
   }
 
   @Override
   public void recover(long epoch) throws IOException {
     if (!Files.exists(copies)) {
-      check();
+      checkHostRequirements();
       Files.createDirectory(
           copies,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
-    deletePartial();
+    deleteIncompleteSnapshots();
     preserveSnapshotsWithInheritedUuid(epoch);
-    retired.checkQuarantine(epoch);
+    retired.deleteOrPreserveQuarantined(epoch);
   }
 
   /**
@@ -147,12 +148,12 @@ final class BtrfsDriver implements DatasetDriver {
     }
   }
 
-  private void deletePartial() throws IOException {
+  private void deleteIncompleteSnapshots() throws IOException {
     for (String name : listCopiesDirectory()) {
       if (name.startsWith(prefix) && name.endsWith(PARTIAL_SUFFIX)) {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
-          subvolumes.delete(partial, DeletionProof.incomplete(partial.toString()));
+          subvolumes.delete(partial, DeletionProof.forIncompleteData(partial.toString()));
         }
         Files.delete(copies.resolve(name));
       }
@@ -161,21 +162,21 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public @Nullable String liveId() throws IOException {
-    return isSubvolume(writablePath()) ? show(writablePath()).id() : null;
+    return isSubvolume(writablePath()) ? readSubvolumeInfo(writablePath()).id() : null;
   }
 
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
-    List<GenerationName> there =
+    List<GenerationName> existing =
         listCopiesDirectory().stream()
             .filter(name -> name.startsWith(prefix))
             .flatMap(
                 name -> GenerationName.fromSnapshotName(name.substring(prefix.length())).stream())
             .toList();
-    snapshotInfoCache.keySet().retainAll(there);
-    for (GenerationName name : there) {
+    snapshotInfoCache.keySet().retainAll(existing);
+    for (GenerationName name : existing) {
       if (!snapshotInfoCache.containsKey(name)) {
-        snapshotInfoCache.put(name, show(snapshotPath(name)));
+        snapshotInfoCache.put(name, readSubvolumeInfo(snapshotPath(name)));
       }
     }
     return snapshotInfoCache.entrySet().stream()
@@ -198,22 +199,22 @@ final class BtrfsDriver implements DatasetDriver {
     lastTaken = null;
     preservedCopies.preserve(offlinePath, epoch);
     rewind(null, epoch);
-    return show(live).id();
+    return readSubvolumeInfo(live).id();
   }
 
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
-    sync();
+    syncFileSystem();
     return lastTaken == null
         || !lastTaken.equalTo().equals(since)
-        || show(writablePath()).changedTransaction() > lastTaken.transaction();
+        || readSubvolumeInfo(writablePath()).changedTransaction() > lastTaken.transaction();
   }
 
   @Override
   public long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
     snapshotInfoCache.remove(name);
     lastTaken = null;
-    if (show(writablePath()).hasReceivedUuid()) {
+    if (readSubvolumeInfo(writablePath()).hasReceivedUuid()) {
       // A read-only snapshot would inherit the received UUID, so take a writable snapshot and then
       // make it read-only.
       createAtomically(
@@ -229,8 +230,8 @@ final class BtrfsDriver implements DatasetDriver {
     }
     List<String> send = send(name, base);
     send.add(1, "--no-data");
-    long bytes = btrfs.read(send, BtrfsSendStreamParser::changedBytes);
-    Subvolume taken = show(snapshotPath(name));
+    long bytes = btrfs.runAndParseOutput(send, BtrfsSendStreamParser::changedBytes);
+    Subvolume taken = readSubvolumeInfo(snapshotPath(name));
     snapshotInfoCache.put(name, taken);
     lastTaken =
         new TakenSnapshot(
@@ -240,7 +241,7 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void takeOffline(long epoch) throws IOException {
-    long number = show(writablePath()).number();
+    long number = readSubvolumeInfo(writablePath()).number();
     if (!Files.exists(offlinePath)) {
       SubvolumeUsers.requireUnused(live, number);
       move(live, offlinePath);
@@ -252,7 +253,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void convertToReplica(long epoch) throws IOException {
-    retired.retire(offlinePath, lastTaken == null ? 0 : lastTaken.transaction(), nfsExports, epoch);
+    retired.startQuarantine(
+        offlinePath, lastTaken == null ? 0 : lastTaken.transaction(), nfsExports, epoch);
     lastTaken = null;
   }
 
@@ -270,7 +272,7 @@ final class BtrfsDriver implements DatasetDriver {
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
     btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
-    return show(offlinePath).id();
+    return readSubvolumeInfo(offlinePath).id();
   }
 
   @Override
@@ -285,12 +287,12 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer offer(GenerationName name) throws IOException {
+  public SnapshotOffer createOffer(GenerationName name) throws IOException {
     Map<String, GenerationName> bases = new HashMap<>();
     snapshots().forEach(each -> bases.put(each.id(), each.name()));
     SnapshotOffer.Part part =
         new SnapshotOffer.Part(
-            "", show(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
+            "", readSubvolumeInfo(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
     return new SnapshotOffer() {
       @Override
       public List<Part> parts() {
@@ -310,7 +312,7 @@ final class BtrfsDriver implements DatasetDriver {
     String base =
         snapshots().stream()
             .map(DatasetSnapshot::id)
-            .filter(part::isReachableFrom)
+            .filter(part::canUpdateIncrementallyFrom)
             .reduce("", (older, newer) -> newer);
     if (base.equals(part.id())) {
       return;
@@ -362,11 +364,11 @@ final class BtrfsDriver implements DatasetDriver {
     Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));
     try {
       creation.run();
-      sync();
+      syncFileSystem();
       Files.delete(marker);
-      sync();
+      syncFileSystem();
     } finally {
-      deletePartial();
+      deleteIncompleteSnapshots();
     }
   }
 
@@ -376,9 +378,9 @@ final class BtrfsDriver implements DatasetDriver {
     for (GenerationName name : obsolete) {
       DeletionProof proof =
           lastTaken != null && lastTaken.name().equals(name) && !lastTaken.equalTo().equals(name)
-              ? DeletionProof.duplicate(
+              ? DeletionProof.forDuplicate(
                   name.snapshotName(), !Files.exists(snapshotPath(lastTaken.equalTo())))
-              : DeletionProof.superseded(name, held);
+              : DeletionProof.forSupersededSnapshot(name, held);
       if (proof.isValid()) {
         subvolumes.delete(snapshotPath(name), proof);
       } else {
@@ -397,13 +399,13 @@ final class BtrfsDriver implements DatasetDriver {
         disk.getUsableSpace(),
         disk.getTotalSpace(),
         preservedCopies.names(),
-        isLive ? unreplicated() : List.of(),
+        isLive ? findUnreplicatedPaths() : List.of(),
         /* supportsBookmarks= */ false,
         stray ? List.of(live.toString()) : List.of(),
-        obstacles());
+        findGoLiveObstacles());
   }
 
-  private List<String> unreplicated() throws IOException {
+  private List<String> findUnreplicatedPaths() throws IOException {
     String directory = DatasetMountInfo.resolveParentLinks(live).toString();
     List<String> all = new ArrayList<>(DatasetMountInfo.mountPointsWithin(live));
     for (String nested : subvolumes.listNested(live)) {
@@ -413,10 +415,10 @@ final class BtrfsDriver implements DatasetDriver {
     return all;
   }
 
-  private List<String> obstacles() throws IOException {
-    Path above = Objects.requireNonNull(live.getParent());
-    if (!Files.isWritable(above)) {
-      return List.of(above + " is missing, read-only or immutable");
+  private List<String> findGoLiveObstacles() throws IOException {
+    Path liveParent = Objects.requireNonNull(live.getParent());
+    if (!Files.isWritable(liveParent)) {
+      return List.of(liveParent + " is missing, read-only or immutable");
     }
     if (DatasetMountInfo.mountPointsWithin(live)
         .contains(DatasetMountInfo.resolveParentLinks(live).toString())) {
@@ -453,8 +455,8 @@ final class BtrfsDriver implements DatasetDriver {
     return send;
   }
 
-  private Subvolume show(Path subvolume) throws IOException {
-    return subvolumes.show(subvolume);
+  private Subvolume readSubvolumeInfo(Path subvolume) throws IOException {
+    return subvolumes.readSubvolumeInfo(subvolume);
   }
 
   /**
@@ -479,7 +481,7 @@ final class BtrfsDriver implements DatasetDriver {
         names.stream().map(name -> Map.entry(name, snapshotPath(name))).toList(), epoch);
   }
 
-  private void sync() throws IOException {
+  private void syncFileSystem() throws IOException {
     subvolumes.sync(copies);
   }
 

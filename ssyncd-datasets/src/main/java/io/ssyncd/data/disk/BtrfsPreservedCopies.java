@@ -99,27 +99,27 @@ final class BtrfsPreservedCopies {
 
   /** Destroys a preserved copy, and returns the paths of its entries and nested subvolumes. */
   List<String> drop(String name, boolean dryRun) throws IOException {
-    List<Path> tops = new ArrayList<>();
+    List<Path> roots = new ArrayList<>();
     for (String each : listEntryNames(copies)) {
       Path entry = copies.resolve(each);
       if (each.equals(name) || each.startsWith(name + "@")) {
         if (Files.isSymbolicLink(entry)
             && Files.readSymbolicLink(entry).equals(fallbackLocation(entry))
             && Files.exists(fallbackLocation(entry), NOFOLLOW_LINKS)) {
-          tops.add(fallbackLocation(entry));
+          roots.add(fallbackLocation(entry));
         }
-        tops.add(entry);
+        roots.add(entry);
       }
     }
-    DeletionProof proof = DeletionProof.droppedByOperator(naming, name);
-    for (Path top : tops) {
+    DeletionProof proof = DeletionProof.forOperatorDrop(naming, name);
+    for (Path top : roots) {
       for (String mount : DatasetMountInfo.mountPointsWithin(top)) {
-        proof = proof.unless(List.of("a file system is mounted at " + mount));
+        proof = proof.invalidatedBy(List.of("a file system is mounted at " + mount));
       }
     }
     proof.requireValid();
     List<String> all = new ArrayList<>();
-    for (Path top : tops) {
+    for (Path top : roots) {
       if (!BtrfsSubvolumes.isSubvolume(top)) {
         all.add(top.toString());
       }

@@ -44,7 +44,7 @@ final class BtrfsSubvolumes {
         && ROOT_INODE.equals(Files.getAttribute(path, "unix:ino"));
   }
 
-  Subvolume show(Path subvolume) throws IOException {
+  Subvolume readSubvolumeInfo(Path subvolume) throws IOException {
     Map<String, String> fields = new HashMap<>();
     for (String line : btrfs.run("subvolume", "show", subvolume.toString())) {
       String[] field = line.split(":", 2);

@@ -24,7 +24,7 @@ public final class DatasetDrivers {
    */
   public static Optional<String> findProblem(Dataset set) {
     try {
-      create(set).check();
+      create(set).checkHostRequirements();
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(String.valueOf(e.getMessage()));

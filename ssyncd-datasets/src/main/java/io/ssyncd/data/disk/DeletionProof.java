@@ -23,9 +23,9 @@ final class DeletionProof {
   }
 
   /** Returns the proof for a preserved copy that an operator has requested to drop. */
-  static DeletionProof droppedByOperator(PreservedCopyNames copyNames, String name) {
+  static DeletionProof forOperatorDrop(PreservedCopyNames copyNames, String name) {
     return new DeletionProof(name, List.of())
-        .unless(!copyNames.matches(name), "it is not a preserved copy");
+        .invalidatedBy(!copyNames.matches(name), "it is not a preserved copy");
   }
 
   /**
@@ -34,10 +34,10 @@ final class DeletionProof {
    *
    * @param held the dataset's snapshots on this disk, oldest first
    */
-  static DeletionProof superseded(GenerationName name, List<DatasetSnapshot> held) {
+  static DeletionProof forSupersededSnapshot(GenerationName name, List<DatasetSnapshot> held) {
     List<DatasetSnapshot> from =
         held.stream().dropWhile(each -> !each.name().equals(name)).toList();
-    boolean succeeded =
+    boolean hasSuccessor =
         from.stream()
             .map(DatasetSnapshot::name)
             .anyMatch(later -> later.epoch() != 0 && later.number() > name.number());
@@ -45,9 +45,10 @@ final class DeletionProof {
         !from.isEmpty()
             && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
     return new DeletionProof(name.snapshotName(), List.of())
-        .unless(name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
-        .unless(!succeeded, "no later snapshot of the dataset is on this disk")
-        .unless(ambiguous, "another snapshot has the same id");
+        .invalidatedBy(
+            name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
+        .invalidatedBy(!hasSuccessor, "no later snapshot of the dataset is on this disk")
+        .invalidatedBy(ambiguous, "another snapshot has the same id");
   }
 
   /**
@@ -56,38 +57,38 @@ final class DeletionProof {
    * @param differs whether the data differed from that snapshot after the last possible write; true
    *     makes the proof invalid
    */
-  static DeletionProof duplicate(String subject, boolean differs) {
+  static DeletionProof forDuplicate(String subject, boolean differs) {
     return new DeletionProof(subject, List.of())
-        .unless(differs, "it has changed since its last snapshot");
+        .invalidatedBy(differs, "it has changed since its last snapshot");
   }
 
   /**
    * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
    * application ever wrote to that data, and its source still has it.
    */
-  static DeletionProof incomplete(String subject) {
+  static DeletionProof forIncompleteData(String subject) {
     return new DeletionProof(subject, List.of());
   }
 
   /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */
-  static DeletionProof bookmark(String name) {
+  static DeletionProof forBookmark(String name) {
     return new DeletionProof(name, List.of())
-        .unless(!name.contains("#"), "it is not a ZFS bookmark");
+        .invalidatedBy(!name.contains("#"), "it is not a ZFS bookmark");
   }
 
   /**
    * Returns this proof if the condition is false. Otherwise returns an invalid proof with the given
    * reason to keep the data.
    */
-  DeletionProof unless(boolean condition, String reasonToKeep) {
-    return condition ? unless(List.of(reasonToKeep)) : this;
+  DeletionProof invalidatedBy(boolean condition, String reasonToKeep) {
+    return condition ? invalidatedBy(List.of(reasonToKeep)) : this;
   }
 
   /**
    * Returns a proof with additional reasons to keep the data, such as active writers. Any such
    * reason makes the proof invalid.
    */
-  DeletionProof unless(List<String> more) {
+  DeletionProof invalidatedBy(List<String> more) {
     return new DeletionProof(
         subject, Stream.concat(reasonsToKeep.stream(), more.stream()).toList());
   }

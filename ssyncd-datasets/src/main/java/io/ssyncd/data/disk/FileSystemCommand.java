@@ -154,7 +154,7 @@ class FileSystemCommand {
     }
   }
 
-  <T> T read(List<String> arguments, OutputReader<T> reader) throws IOException {
+  <T> T runAndParseOutput(List<String> arguments, OutputReader<T> reader) throws IOException {
     requireNonDestructive(arguments);
     try (RunningProcess run = new RunningProcess(arguments)) {
       T read = reader.read(run.process.getInputStream());
@@ -167,7 +167,7 @@ class FileSystemCommand {
    * Runs a command and copies its standard output to a stream. Returns the number of bytes copied.
    */
   long copyOutputTo(List<String> arguments, OutputStream to) throws IOException {
-    return read(
+    return runAndParseOutput(
         arguments,
         from -> {
           byte[] buffer = new byte[64 * 1024];
@@ -205,7 +205,7 @@ class FileSystemCommand {
 
   ChildProcess start(List<String> arguments) throws IOException {
     List<String> words = new ArrayList<>(command);
-    words.set(0, trustedPath(command.get(0)));
+    words.set(0, findTrustedExecutable(command.get(0)));
     words.addAll(arguments);
     return new ProcessLauncher(words).inRootDirectory().inCLocale().trackDescendants().start();
   }
@@ -214,7 +214,7 @@ class FileSystemCommand {
    * Finds an executable in the PATH. Rejects the file if its permissions would let an untrusted
    * user replace it, using the same check as for hook scripts.
    */
-  private static String trustedPath(String program) throws DatasetException {
+  private static String findTrustedExecutable(String program) throws DatasetException {
     String search = Objects.requireNonNullElse(System.getenv("PATH"), "/usr/sbin:/usr/bin");
     Path file =
         Stream.of(search.split(":", -1))
@@ -291,8 +291,8 @@ class FileSystemCommand {
         process.destroyForcibly();
         return;
       }
-      boolean childrenEnded = child.kill();
-      if (!exitsWithin(Duration.ofSeconds(10)) || !childrenEnded) {
+      boolean childrenExited = child.kill();
+      if (!exitsWithin(Duration.ofSeconds(10)) || !childrenExited) {
         log.warn("{} was killed, but it or one of its children is still running.", this);
       }
     }

@@ -57,17 +57,17 @@ final class RetiredSubvolume {
 
   /**
    * Starts the quarantine of a subvolume. The previously retired subvolume is left to the next
-   * {@link #checkQuarantine}, so that a handover does not wait for a deletion.
+   * {@link #deleteOrPreserveQuarantined}, so that a handover does not wait for a deletion.
    *
    * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
    * @param exports the export table of the kernel's NFS server
    */
-  void retire(Path subvolume, long snapshotTransaction, Path exports, long epoch)
+  void startQuarantine(Path subvolume, long snapshotTransaction, Path exports, long epoch)
       throws IOException {
     DeletionProof proof =
-        DeletionProof.duplicate(live.toString(), snapshotTransaction == 0)
-            .unless(findReasonsToKeep(subvolume))
-            .unless(
+        DeletionProof.forDuplicate(live.toString(), snapshotTransaction == 0)
+            .invalidatedBy(findReasonsToKeep(subvolume))
+            .invalidatedBy(
                 KernelFileWriters.nfsExports(exports, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
@@ -86,7 +86,7 @@ final class RetiredSubvolume {
    * preserved copy if it has changed since its last snapshot, or deletes it if the waiting period
    * is over.
    */
-  void checkQuarantine(long epoch) throws IOException {
+  void deleteOrPreserveQuarantined(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
     for (String name : BtrfsPreservedCopies.listEntryNames(copies)) {
       Matcher snapshotTransaction = naming.matcher(name);
@@ -96,19 +96,20 @@ final class RetiredSubvolume {
     }
     boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();
     for (Map.Entry<Long, Path> each : all.entrySet()) {
-      checkQuarantine(
+      deleteOrPreserveQuarantined(
           each.getValue(), each.getKey(), expired || each.getKey() < all.lastKey(), epoch);
     }
   }
 
-  private void checkQuarantine(
+  private void deleteOrPreserveQuarantined(
       Path retired, long snapshotTransaction, boolean quarantineOver, long epoch)
       throws IOException {
     List<String> reasonsToKeep = quarantineOver ? findReasonsToKeep(retired) : List.of();
     subvolumes.sync(copies);
-    boolean changed = subvolumes.show(retired).changedTransaction() > snapshotTransaction;
+    boolean changed =
+        subvolumes.readSubvolumeInfo(retired).changedTransaction() > snapshotTransaction;
     DeletionProof proof =
-        DeletionProof.duplicate("The former " + live, changed).unless(reasonsToKeep);
+        DeletionProof.forDuplicate("The former " + live, changed).invalidatedBy(reasonsToKeep);
     if (!proof.isValid()) {
       preservedCopies.preserve(retired, proof, epoch);
     } else if (quarantineOver) {
@@ -129,7 +130,8 @@ final class RetiredSubvolume {
     if (!subvolumes.listNested(subvolume).isEmpty()) {
       return List.of("it contains subvolumes");
     }
-    return SubvolumeUsers.findAnyUser(subvolume, subvolumes.show(subvolume).number()).stream()
+    return SubvolumeUsers.findAnyUser(subvolume, subvolumes.readSubvolumeInfo(subvolume).number())
+        .stream()
         .map(user -> "it is in use by " + user)
         .toList();
   }

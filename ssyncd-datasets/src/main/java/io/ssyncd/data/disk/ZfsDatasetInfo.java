@@ -101,12 +101,12 @@ record ZfsDatasetInfo(
    * because only ssyncd may mount a replica.
    */
   Map<String, String> replicaProperties() {
-    Map<String, String> carried = new TreeMap<>(values);
-    carried
+    Map<String, String> properties = new TreeMap<>(values);
+    properties
         .keySet()
         .removeIf(each -> !localProperties.contains(each) || !isReplicatedProperty(each));
-    carried.put("canmount", propertyValue("canmount").equals("off") ? "off" : "noauto");
-    return carried;
+    properties.put("canmount", propertyValue("canmount").equals("off") ? "off" : "noauto");
+    return properties;
   }
 
   static boolean isReplicatedProperty(String property) {

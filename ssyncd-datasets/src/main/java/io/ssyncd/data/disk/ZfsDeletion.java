@@ -34,7 +34,7 @@ final class ZfsDeletion {
     // A failed receive may already have removed its partial stream, or even the new dataset.
     if (pool.exists(part.name())
         && !pool.getProperty("receive_resume_token", part.name()).equals("-")) {
-      zfs.destroy(DeletionProof.incomplete(part.name()), "receive", "-A", part.name());
+      zfs.destroy(DeletionProof.forIncompleteData(part.name()), "receive", "-A", part.name());
     }
   }
 
@@ -48,27 +48,27 @@ final class ZfsDeletion {
       return;
     }
     pool.invalidateCache();
-    List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+    List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
     Set<String> origins = pool.cloneOrigins();
-    DeletionProof proof = DeletionProof.incomplete(pool.incoming);
+    DeletionProof proof = DeletionProof.forIncompleteData(pool.incoming);
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       proof =
           proof
-              .unless(describePinnedSnapshots(part.snapshots(), origins))
-              .unless(reasonsNotFromPartialTransfer(part.managedSnapshots(), copy));
+              .invalidatedBy(describePinnedSnapshots(part.snapshots(), origins))
+              .invalidatedBy(findReasonsToKeepSnapshots(part.managedSnapshots(), replicaTree));
       proof =
           part.path().isEmpty()
-              ? proof.unless(
+              ? proof.invalidatedBy(
                   part.localProperties().contains("mountpoint"),
                   "its ZFS mountpoint property has been set")
-              : proof.unless(findUnsnapshottedChanges(part));
+              : proof.invalidatedBy(findUnsnapshottedChanges(part));
     }
     if (proof.isValid()) {
       zfs.destroy(proof, "destroy", "-r", pool.incoming);
     } else {
       log.warn(
           "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", proof);
-      pool.preserve(pool.incoming, epoch);
+      pool.renameToPreservedCopy(pool.incoming, epoch);
     }
   }
 
@@ -81,13 +81,13 @@ final class ZfsDeletion {
   boolean rollBack(String dataset, SnapshotOrBookmark to) throws IOException {
     pool.invalidateCache();
     ZfsDatasetInfo part = pool.listTree(dataset).get(0);
-    List<SnapshotOrBookmark> ahead =
+    List<SnapshotOrBookmark> laterSnapshots =
         part.snapshots().stream().filter(each -> each.transaction() > to.transaction()).toList();
     DeletionProof proof =
-        DeletionProof.incomplete(dataset)
-            .unless(reasonsNotFromPartialTransfer(ahead, pool.listTree(pool.replica)))
-            .unless(describePinnedSnapshots(ahead, pool.cloneOrigins()))
-            .unless(findUnsnapshottedChanges(part));
+        DeletionProof.forIncompleteData(dataset)
+            .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
+            .invalidatedBy(describePinnedSnapshots(laterSnapshots, pool.cloneOrigins()))
+            .invalidatedBy(findUnsnapshottedChanges(part));
     if (!proof.isValid()) {
       log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
       return false;
@@ -101,14 +101,14 @@ final class ZfsDeletion {
    * can also be in the ZFS intent log or in later snapshots of other tools.
    */
   List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
-    List<SnapshotOrBookmark> ours = part.managedSnapshots();
-    if (ours.isEmpty()) {
+    List<SnapshotOrBookmark> managedSnapshots = part.managedSnapshots();
+    if (managedSnapshots.isEmpty()) {
       return List.of(part.name() + " is not part of any replicated snapshot");
     }
     if (part.isMounted()) {
       return List.of(part.name() + " is mounted");
     }
-    SnapshotOrBookmark last = ours.get(ours.size() - 1);
+    SnapshotOrBookmark last = managedSnapshots.get(managedSnapshots.size() - 1);
     try {
       pool.intentLogs.replayUnlessEncrypted(part);
       return hasChangedSince(part, last)
@@ -129,14 +129,14 @@ final class ZfsDeletion {
   private boolean hasChangedSince(ZfsDatasetInfo part, SnapshotOrBookmark last) throws IOException {
     String probe = part.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
-      zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
+      zfs.destroy(DeletionProof.forIncompleteData(probe), "destroy", probe);
     }
     if (pool.isOpenZfs() && pool.bytesWrittenSince(last.name(), part.name()) == 0) {
       return false;
     }
     zfs.run("snapshot", probe);
     boolean differs = pool.changedBytesBetween(last.name(), probe) > 0;
-    zfs.destroy(DeletionProof.incomplete(probe), "destroy", probe);
+    zfs.destroy(DeletionProof.forIncompleteData(probe), "destroy", probe);
     return differs;
   }
 
@@ -145,14 +145,14 @@ final class ZfsDeletion {
    * transfer was complete if the replica's top dataset has the snapshot, because the top dataset is
    * received last.
    */
-  private static List<String> reasonsNotFromPartialTransfer(
-      List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> copy) {
+  private static List<String> findReasonsToKeepSnapshots(
+      List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {
     List<String> reasonsToKeep = new ArrayList<>();
     for (SnapshotOrBookmark each : snapshots) {
       GenerationName name = each.generation().orElse(null);
       if (name == null || name.epoch() == 0) {
         reasonsToKeep.add(each.name() + " is not a snapshot that ssyncd replicates");
-      } else if (!copy.isEmpty() && copy.get(0).snapshot(name).isPresent()) {
+      } else if (!replicaTree.isEmpty() && replicaTree.get(0).snapshot(name).isPresent()) {
         reasonsToKeep.add(
             each.name() + " comes from a completed transfer, not from an interrupted one");
       }

@@ -51,36 +51,36 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void beginStep() {
+  public void beginCycle() {
     zfs.outputCache.beginStep();
   }
 
   @Override
-  public void check() throws IOException {
+  public void checkHostRequirements() throws IOException {
     if (DatasetMountInfo.areMountsHiddenFromHost()) {
       throw DatasetException.refused(
           "the daemon runs in a private mount namespace, so other programs would not see its"
               + " mounts. Install the systemd drop-in data-zfs.conf, and remove ReadWritePaths from"
               + " other drop-ins");
     }
-    String above = ZfsPool.parent(pool.live);
-    for (String needed : List.of(above, ZfsPool.parent(pool.copies))) {
+    String liveParent = ZfsPool.parent(pool.live);
+    for (String needed : List.of(liveParent, ZfsPool.parent(pool.copies))) {
       if (!pool.exists(needed)) {
         throw DatasetException.refused(
             needed + " does not exist. Check that its ZFS pool is imported");
       }
     }
-    boolean made = pool.exists(pool.copies);
-    if (made && !pool.getProperty("mountpoint", pool.copies).equals("none")) {
+    boolean copiesExist = pool.exists(pool.copies);
+    if (copiesExist && !pool.getProperty("mountpoint", pool.copies).equals("none")) {
       throw DatasetException.refused(
           "the replicas must not be mounted. Run zfs set mountpoint=none readonly=on "
               + pool.copies);
     }
     if (pool.isOpenZfs()
-        && !pool.getProperty("encryptionroot", pool.exists(pool.live) ? pool.live : above)
+        && !pool.getProperty("encryptionroot", pool.exists(pool.live) ? pool.live : liveParent)
             .equals(
                 pool.getProperty(
-                    "encryptionroot", made ? pool.copies : ZfsPool.parent(pool.copies)))) {
+                    "encryptionroot", copiesExist ? pool.copies : ZfsPool.parent(pool.copies)))) {
       throw DatasetException.refused(
           pool.live + " and " + pool.copies + " must have the same encryption root");
     }
@@ -127,7 +127,7 @@ final class ZfsDriver implements DatasetDriver {
     String guid = requireReplicableLiveParts().get(0).guid();
     ZfsPull.discardPartialTransfers(pool, epoch);
     if (pool.exists(pool.replica)) {
-      pool.preserve(pool.replica, epoch);
+      pool.renameToPreservedCopy(pool.replica, epoch);
     }
     return guid;
   }
@@ -209,7 +209,7 @@ final class ZfsDriver implements DatasetDriver {
       throw e;
     }
     if (isUnrelatedDataset) {
-      pool.preserve(pool.live, epoch);
+      pool.renameToPreservedCopy(pool.live, epoch);
     }
   }
 
@@ -233,10 +233,11 @@ final class ZfsDriver implements DatasetDriver {
     pool.invalidateCache();
     ZfsPull.discardPartialTransfers(pool, epoch);
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
-      SnapshotOrBookmark whole = part.snapshot(newest).orElse(null);
-      if (whole != null
-          && part.snapshotsAfter(whole).stream().anyMatch(each -> each.generation().isPresent())
-          && !new ZfsDeletion(pool).rollBack(part.name(), whole)) {
+      SnapshotOrBookmark completeSnapshot = part.snapshot(newest).orElse(null);
+      if (completeSnapshot != null
+          && part.snapshotsAfter(completeSnapshot).stream()
+              .anyMatch(each -> each.generation().isPresent())
+          && !new ZfsDeletion(pool).rollBack(part.name(), completeSnapshot)) {
         layout.rewind(newest, epoch);
         break;
       }
@@ -282,7 +283,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer offer(GenerationName name) throws IOException {
+  public SnapshotOffer createOffer(GenerationName name) throws IOException {
     return new ZfsOffer(pool, name, pool.replicaOrLiveTree());
   }
 

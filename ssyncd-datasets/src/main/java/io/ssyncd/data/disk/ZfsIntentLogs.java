@@ -70,7 +70,7 @@ final class ZfsIntentLogs {
       // dataset's own mount point.
       mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
     } catch (DatasetException e) {
-      remove(point);
+      deleteTemporaryMountPoint(point);
       if (!String.valueOf(e.getMessage()).contains("already mounted")) {
         throw new DatasetException(
             DatasetException.Reason.FAILED,
@@ -101,10 +101,10 @@ final class ZfsIntentLogs {
   private void unmount(Path point) throws IOException {
     umount.run("-cin", point.toString());
     pool.invalidateCache();
-    remove(point);
+    deleteTemporaryMountPoint(point);
   }
 
-  private static void remove(Path point) throws IOException {
+  private static void deleteTemporaryMountPoint(Path point) throws IOException {
     Files.delete(point);
     Files.delete(point.getParent());
   }

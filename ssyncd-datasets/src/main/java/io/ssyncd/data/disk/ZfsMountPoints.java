@@ -38,12 +38,12 @@ final class ZfsMountPoints {
     this.pool = pool;
     this.tree = pool.replicaOrLiveTree();
     this.mounts = pool.mounts.read();
-    String above = ZfsPool.parent(pool.live);
-    if (tree.isEmpty() || !pool.exists(above)) {
+    String liveParent = ZfsPool.parent(pool.live);
+    if (tree.isEmpty() || !pool.exists(liveParent)) {
       return;
     }
     Map<String, String> planned =
-        new HashMap<>(Map.of(above, pool.getProperty("mountpoint", above)));
+        new HashMap<>(Map.of(liveParent, pool.getProperty("mountpoint", liveParent)));
     for (ZfsDatasetInfo part : tree) {
       String name = pool.live + part.path();
       String parent = ZfsPool.parent(name);
@@ -72,15 +72,15 @@ final class ZfsMountPoints {
   /** Returns the reasons why the dataset could not be mounted on this host. */
   List<String> findMountObstacles() throws IOException {
     List<String> obstacles = new ArrayList<>();
-    String above = ZfsPool.parent(pool.live);
-    if (!pool.exists(above)) {
-      obstacles.add(above + " does not exist");
+    String liveParent = ZfsPool.parent(pool.live);
+    if (!pool.exists(liveParent)) {
+      obstacles.add(liveParent + " does not exist");
     } else if (!tree.isEmpty()
         && points.isEmpty()
         && !tree.get(0).localProperties().contains("mountpoint")) {
       obstacles.add(
           "the dataset could not be mounted on this member, because its ZFS parent "
-              + above
+              + liveParent
               + " has no mount point");
     }
     tree.stream()

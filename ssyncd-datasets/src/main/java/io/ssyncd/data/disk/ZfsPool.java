@@ -154,15 +154,15 @@ final class ZfsPool {
         .toList();
   }
 
-  void preserve(String dataset, long epoch) throws IOException {
-    zfs.run("rename", dataset, copies + "/" + copyNames.newLostName(epoch, takenNames()));
+  void renameToPreservedCopy(String dataset, long epoch) throws IOException {
+    zfs.run("rename", dataset, copies + "/" + copyNames.newLostName(epoch, usedCopyNames()));
   }
 
   /**
    * Returns the names that a new preserved copy must not use: the children of {@link #copies}, and
    * the preserved snapshots.
    */
-  List<String> takenNames() throws IOException {
+  List<String> usedCopyNames() throws IOException {
     Stream<String> snapshots =
         replicaOrLiveTree().stream()
             .flatMap(part -> part.snapshots().stream())

@@ -47,7 +47,7 @@ final class ZfsPreservedCopies {
    */
   List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
-    for (String name : pool.takenNames()) {
+    for (String name : pool.usedCopyNames()) {
       if (pool.copyNames.matches(name)
           && !(pool.copyNames.isRemovedChildName(name)
               && ZfsPruning.hasOnlyManagedSnapshots(pool.listTree(pool.copies + "/" + name)))) {
@@ -63,15 +63,15 @@ final class ZfsPreservedCopies {
    */
   void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, DeletionProof failed)
       throws IOException {
-    String item = pool.copyNames.newLostName(name.epoch(), pool.takenNames());
+    String copyName = pool.copyNames.newLostName(name.epoch(), pool.usedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
         failed,
-        item);
+        copyName);
     for (int i = tree.size() - 1; i >= 0; i--) {
       ZfsDatasetInfo part = tree.get(i);
       if (part.snapshot(name).isPresent()) {
-        zfs.run("rename", part.snapshotName(name), part.name() + "@" + item);
+        zfs.run("rename", part.snapshotName(name), part.name() + "@" + copyName);
       }
     }
   }
@@ -81,8 +81,8 @@ final class ZfsPreservedCopies {
    * copying and no space.
    */
   void preserveFiles(String path, long epoch) throws IOException {
-    List<String> taken = new ArrayList<>(pool.takenNames());
-    String item = null;
+    List<String> taken = new ArrayList<>(pool.usedCopyNames());
+    String copyName = null;
     for (String name :
         // Reuse the marker dataset of an earlier attempt that was interrupted before it renamed the
         // files.
@@ -90,37 +90,37 @@ final class ZfsPreservedCopies {
       if (pool.copyNames.matches(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
           && !exists(hiddenSiblingPath(path, name))) {
-        item = name;
+        copyName = name;
       }
     }
-    if (item == null) {
-      for (item = pool.copyNames.newLostName(epoch, taken);
-          exists(hiddenSiblingPath(path, item));
-          item = pool.copyNames.newLostName(epoch, taken)) {
-        taken.add(item);
+    if (copyName == null) {
+      for (copyName = pool.copyNames.newLostName(epoch, taken);
+          exists(hiddenSiblingPath(path, copyName));
+          copyName = pool.copyNames.newLostName(epoch, taken)) {
+        taken.add(copyName);
       }
       // Create the marker dataset before the move, so that a crash cannot leave the files
       // unreported.
       zfs.run(
           "create",
           "-o",
-          FILES_PROPERTY + "=" + hiddenSiblingPath(path, item),
-          pool.copies + "/" + item);
+          FILES_PROPERTY + "=" + hiddenSiblingPath(path, copyName),
+          pool.copies + "/" + copyName);
     }
     Files.move(
         pool.mounts.localPath(path),
-        pool.mounts.localPath(hiddenSiblingPath(path, item)),
+        pool.mounts.localPath(hiddenSiblingPath(path, copyName)),
         StandardCopyOption.ATOMIC_MOVE);
     log.warn(
         "The mount point {} was not empty. Its files are preserved in {}.",
         path,
-        hiddenSiblingPath(path, item));
+        hiddenSiblingPath(path, copyName));
   }
 
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> drop(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    DeletionProof proof = DeletionProof.droppedByOperator(pool.copyNames, name);
+    DeletionProof proof = DeletionProof.forOperatorDrop(pool.copyNames, name);
     proof.requireValid();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();
@@ -142,7 +142,7 @@ final class ZfsPreservedCopies {
       all.add(files.get());
       for (Mount mount : pool.mounts.read()) {
         proof =
-            proof.unless(
+            proof.invalidatedBy(
                 Path.of(mount.point()).startsWith(files.get()),
                 "a file system is mounted at " + mount.point());
       }
@@ -179,8 +179,8 @@ final class ZfsPreservedCopies {
     return Files.exists(pool.mounts.localPath(path), NOFOLLOW_LINKS);
   }
 
-  private static String hiddenSiblingPath(String path, String item) {
-    return Path.of(path).resolveSibling("." + item).toString();
+  private static String hiddenSiblingPath(String path, String copyName) {
+    return Path.of(path).resolveSibling("." + copyName).toString();
   }
 
   /**

@@ -25,7 +25,7 @@ final class ZfsPruning {
 
   private final ZfsPool pool;
   private final List<ZfsDatasetInfo> tree;
-  private final List<DatasetSnapshot> held;
+  private final List<DatasetSnapshot> localSnapshots;
   private final @Nullable Duplicate duplicate;
 
   /** The snapshots that have clones, such as preserved copies. */
@@ -38,11 +38,11 @@ final class ZfsPruning {
    * Creates a pruning run. The caller must have just invalidated the pool's cached listings, so
    * that all deletion proofs use current data.
    */
-  ZfsPruning(ZfsPool pool, List<DatasetSnapshot> held, @Nullable Duplicate duplicate)
+  ZfsPruning(ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable Duplicate duplicate)
       throws IOException {
     this.pool = pool;
     this.tree = pool.replicaOrLiveTree();
-    this.held = held;
+    this.localSnapshots = localSnapshots;
     this.duplicate = duplicate;
     this.origins = pool.cloneOrigins();
   }
@@ -55,15 +55,15 @@ final class ZfsPruning {
     if (tree.isEmpty()) {
       return;
     }
-    Set<GenerationName> kept = generations(tree.subList(0, 1));
-    kept.removeAll(obsolete);
-    long newest = kept.stream().mapToLong(GenerationName::number).max().orElse(0);
+    Set<GenerationName> retained = generations(tree.subList(0, 1));
+    retained.removeAll(obsolete);
+    long newest = retained.stream().mapToLong(GenerationName::number).max().orElse(0);
     List<GenerationName> oldestFirst = new ArrayList<>(generations(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
       // Also prune generations that only some child datasets have, because a later pull superseded
       // their incomplete transfer.
-      if (obsolete.contains(name) || (!kept.contains(name) && name.number() < newest)) {
+      if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
         DeletionProof proof = deletionProofFor(name);
         if (proof.isValid()) {
           destroy(name, proof, bases.contains(name) && pool.isOpenZfs());
@@ -75,7 +75,7 @@ final class ZfsPruning {
     for (SnapshotOrBookmark bookmark :
         tree.stream().flatMap(part -> part.bookmarks().stream()).toList()) {
       if (bookmark.generation().filter(name -> !bases.contains(name)).isPresent()) {
-        pool.zfs.destroy(DeletionProof.bookmark(bookmark.name()), "destroy", bookmark.name());
+        pool.zfs.destroy(DeletionProof.forBookmark(bookmark.name()), "destroy", bookmark.name());
       }
     }
     for (String name :
@@ -83,7 +83,7 @@ final class ZfsPruning {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
       if (hasOnlyManagedSnapshots(deleted)
-          && Collections.disjoint(generations(deleted), kept)
+          && Collections.disjoint(generations(deleted), retained)
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
@@ -95,24 +95,24 @@ final class ZfsPruning {
   private DeletionProof deletionProofFor(GenerationName name) {
     if (duplicate != null && duplicate.name().equals(name)) {
       GenerationName base = duplicate.base();
-      return DeletionProof.duplicate(
+      return DeletionProof.forDuplicate(
           name.snapshotName(),
           tree.stream()
               .anyMatch(part -> part.snapshot(name).isPresent() && part.snapshot(base).isEmpty()));
     }
     return tree.get(0).snapshot(name).isPresent()
-        ? DeletionProof.superseded(name, held)
-        : supersededProof(name);
+        ? DeletionProof.forSupersededSnapshot(name, localSnapshots)
+        : deletionProofForChildOnlyGeneration(name);
   }
 
   /**
    * Returns the evidence that a snapshot generation may be deleted, for a generation that exists
    * only on child datasets and not on the top dataset.
    */
-  private DeletionProof supersededProof(GenerationName name) {
+  private DeletionProof deletionProofForChildOnlyGeneration(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
-    line.addAll(held);
-    return DeletionProof.superseded(name, line);
+    line.addAll(localSnapshots);
+    return DeletionProof.forSupersededSnapshot(name, line);
   }
 
   /**
@@ -124,18 +124,18 @@ final class ZfsPruning {
     GenerationName last =
         Collections.max(generations(parts), Comparator.comparingLong(GenerationName::number));
     DeletionProof proof =
-        supersededProof(last)
-            .unless(
+        deletionProofForChildOnlyGeneration(last)
+            .invalidatedBy(
                 generations(parts).stream().anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
     for (ZfsDatasetInfo part : parts) {
-      proof = proof.unless(new ZfsDeletion(pool).findUnsnapshottedChanges(part));
+      proof = proof.invalidatedBy(new ZfsDeletion(pool).findUnsnapshottedChanges(part));
     }
     if (proof.isValid()) {
       destroyUnlessHeld(top, proof);
     } else {
       log.warn("{} becomes a preserved copy: {}.", top, proof);
-      pool.preserve(top, last.epoch());
+      pool.renameToPreservedCopy(top, last.epoch());
     }
   }
 
@@ -179,14 +179,14 @@ final class ZfsPruning {
    * Destroys a snapshot or dataset recursively. If a backup tool or a running transfer holds it, it
    * is skipped until a later run.
    */
-  private void destroyUnlessHeld(String what, DeletionProof proof) throws IOException {
+  private void destroyUnlessHeld(String target, DeletionProof proof) throws IOException {
     try {
-      pool.zfs.destroy(proof, "destroy", "-r", what);
+      pool.zfs.destroy(proof, "destroy", "-r", target);
     } catch (DatasetException e) {
       if (DatasetException.reasonOf(e) != DatasetException.Reason.BUSY) {
         throw e;
       }
-      log.debug("{} is held or in use, so it will be destroyed later.", what, e);
+      log.debug("{} is held or in use, so it will be destroyed later.", target, e);
     }
   }
 

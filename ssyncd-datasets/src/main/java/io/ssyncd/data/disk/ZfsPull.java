@@ -102,15 +102,17 @@ final class ZfsPull {
     pool.invalidateCache();
     validateOffer();
     try {
-      resume();
-      transfer();
+      resumeInterruptedReceives();
+      transferWithFullCopyFallback();
     } catch (DatasetException e) {
       if (DatasetException.reasonOf(e) == Reason.FULL) {
         discardPartialTransfers(pool, epoch);
       }
-      List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+      List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
       Optional<SnapshotOrBookmark> common =
-          copy.isEmpty() ? Optional.empty() : newestCommonSnapshot(copy.get(0), offered.get(0));
+          replicaTree.isEmpty()
+              ? Optional.empty()
+              : newestCommonSnapshot(replicaTree.get(0), offered.get(0));
       if (DatasetException.reasonOf(e) != Reason.BASE_DIFFERS || common.isEmpty()) {
         throw e;
       }
@@ -120,7 +122,7 @@ final class ZfsPull {
           e.getMessage());
       discardPartialTransfers(pool, epoch);
       layout.rewind(common.get().generation().orElseThrow(), epoch);
-      transfer();
+      transferWithFullCopyFallback();
     }
   }
 
@@ -150,7 +152,7 @@ final class ZfsPull {
     }
   }
 
-  private void resume() throws IOException {
+  private void resumeInterruptedReceives() throws IOException {
     for (ZfsDatasetInfo part : interruptedReceives(pool)) {
       try {
         SnapshotOffer.StreamRequest rest =
@@ -170,7 +172,7 @@ final class ZfsPull {
     }
   }
 
-  private void transfer() throws IOException {
+  private void transferWithFullCopyFallback() throws IOException {
     int known = needsFullCopy.size();
     try {
       transferAsPlanned();
@@ -180,27 +182,29 @@ final class ZfsPull {
       }
       log.warn(
           "The incremental ZFS transfer failed. Pulling a full copy instead: {}", e.getMessage());
-      transfer();
+      transferWithFullCopyFallback();
     }
   }
 
   private void transferAsPlanned() throws IOException {
-    List<ZfsDatasetInfo> copy = rewindReplicaIfNeeded();
+    List<ZfsDatasetInfo> replicaTree = rewindReplicaIfNeeded();
     List<ZfsDatasetInfo> incoming = pool.listTree(pool.incoming);
     Map<String, ZfsDatasetInfo> byGuid = new HashMap<>();
-    Stream.concat(copy.stream(), incoming.stream())
+    Stream.concat(replicaTree.stream(), incoming.stream())
         .filter(part -> !needsFullCopy.contains(part.name()))
         .forEach(part -> part.managedSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
     for (SnapshotOffer.Part part : offered) {
       transfers.add(planTransfer(part, byGuid));
     }
-    if (!copy.isEmpty() && transfers.get(0).target() == null && offered.get(0).bases().isEmpty()) {
-      limitReplacedCopies();
+    if (!replicaTree.isEmpty()
+        && transfers.get(0).target() == null
+        && offered.get(0).bases().isEmpty()) {
+      requireFewReplacedReplicas();
     }
     boolean inPlace =
         incoming.isEmpty()
-            && copy.size() == offered.size()
+            && replicaTree.size() == offered.size()
             && transfers.stream()
                 .allMatch(each -> each.into().equals(pool.replica + each.part().path()));
     if (!inPlace && incoming.isEmpty()) {
@@ -210,17 +214,18 @@ final class ZfsPull {
     receive(transfers.get(0));
     Map<String, SnapshotOffer.Part> received =
         transfers.stream().collect(Collectors.toMap(Transfer::into, Transfer::part));
-    Map<String, String> places = new TreeMap<>();
-    for (ZfsDatasetInfo part : inPlace ? copy : replicaAndIncomingParts(pool)) {
+    Map<String, String> targetPaths = new TreeMap<>();
+    for (ZfsDatasetInfo part : inPlace ? replicaTree : replicaAndIncomingParts(pool)) {
       SnapshotOffer.Part original = received.get(part.name());
       if (original != null) {
         setProperties(part, original.properties());
-        places.put(part.name(), original.path());
+        targetPaths.put(part.name(), original.path());
       }
     }
     if (!inPlace) {
-      transferHostProperties(copy.isEmpty() ? layout.lastReplacedReplica() : copy, places);
-      layout.arrange(name, places, epoch);
+      transferHostProperties(
+          replicaTree.isEmpty() ? layout.lastReplacedReplica() : replicaTree, targetPaths);
+      layout.renameToTargetPaths(name, targetPaths, epoch);
     }
   }
 
@@ -228,7 +233,7 @@ final class ZfsPull {
    * Throws if too many former replicas are preserved, because a recurring failure would otherwise
    * fill the pool with full copies.
    */
-  private void limitReplacedCopies() throws IOException {
+  private void requireFewReplacedReplicas() throws IOException {
     List<String> replaced = layout.replacedReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(
@@ -242,16 +247,16 @@ final class ZfsPull {
   /**
    * Copies the host-specific properties of each replaced dataset to its newly received replacement.
    *
-   * @param places maps each dataset's current name to its path in the replica
+   * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  private void transferHostProperties(List<ZfsDatasetInfo> old, Map<String, String> places)
+  private void transferHostProperties(List<ZfsDatasetInfo> old, Map<String, String> targetPaths)
       throws IOException {
     for (ZfsDatasetInfo part : old) {
-      for (Map.Entry<String, String> place : places.entrySet()) {
-        if (!places.containsKey(part.name())
-            && place.getKey().startsWith(pool.incoming + "/")
-            && place.getValue().equals(part.path())) {
-          new ZfsHostProperties(zfs).transferProperties(part.name(), place.getKey());
+      for (Map.Entry<String, String> targetPath : targetPaths.entrySet()) {
+        if (!targetPaths.containsKey(part.name())
+            && targetPath.getKey().startsWith(pool.incoming + "/")
+            && targetPath.getValue().equals(part.path())) {
+          new ZfsHostProperties(zfs).transferProperties(part.name(), targetPath.getKey());
         }
       }
     }
@@ -262,13 +267,15 @@ final class ZfsPull {
    * also has. This avoids a full copy if the sender has lost the replica's newest generation.
    */
   private List<ZfsDatasetInfo> rewindReplicaIfNeeded() throws IOException {
-    List<ZfsDatasetInfo> copy = pool.listTree(pool.replica);
+    List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
     Optional<SnapshotOrBookmark> common =
-        copy.isEmpty() ? Optional.empty() : newestCommonSnapshot(copy.get(0), offered.get(0));
+        replicaTree.isEmpty()
+            ? Optional.empty()
+            : newestCommonSnapshot(replicaTree.get(0), offered.get(0));
     if (common.isEmpty()
-        || copy.get(0).snapshotsAfter(common.get()).stream()
+        || replicaTree.get(0).snapshotsAfter(common.get()).stream()
             .allMatch(each -> each.generation().isEmpty())) {
-      return copy;
+      return replicaTree;
     }
     layout.rewind(common.get().generation().orElseThrow(), epoch);
     return pool.listTree(pool.replica);
@@ -297,7 +304,7 @@ final class ZfsPull {
   private static Optional<SnapshotOrBookmark> newestCommonSnapshot(
       ZfsDatasetInfo own, SnapshotOffer.Part other) {
     return own.managedSnapshots().stream()
-        .filter(each -> other.isReachableFrom(each.guid()))
+        .filter(each -> other.canUpdateIncrementallyFrom(each.guid()))
         .reduce((older, newer) -> newer);
   }
 

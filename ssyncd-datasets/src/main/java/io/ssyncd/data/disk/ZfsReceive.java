@@ -93,7 +93,8 @@ final class ZfsReceive {
                 + " from that tool's snapshots. Details: "
                 + blockingSnapshotReason);
       }
-      if (snapshotsAtStreamEnd != null && !snapshotsAtStreamEnd.containsAll(snapshots(target))) {
+      if (snapshotsAtStreamEnd != null
+          && !snapshotsAtStreamEnd.containsAll(listSnapshotNames(target))) {
         throw new SnapshotRaceException(target.name(), e);
       }
       throw e;
@@ -109,7 +110,7 @@ final class ZfsReceive {
         request.token().isEmpty() ? target.snapshots() : target.managedSnapshots();
     Set<String> known = earlier.stream().map(SnapshotOrBookmark::name).collect(Collectors.toSet());
     String base = target.managedSnapshots().get(target.managedSnapshots().size() - 1).name();
-    List<String> present = snapshots(target);
+    List<String> present = listSnapshotNames(target);
     int count = present.size();
     while (present.indexOf(base) >= 0
         && !known.contains(present.get(count - 1))
@@ -122,7 +123,7 @@ final class ZfsReceive {
   private boolean destroyIfIdentical(String snapshot, String base) throws IOException {
     try {
       DeletionProof proof =
-          DeletionProof.duplicate(snapshot, pool.changedBytesBetween(base, snapshot) > 0);
+          DeletionProof.forDuplicate(snapshot, pool.changedBytesBetween(base, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
       log.info(
           "Destroyed the snapshot {}, which was identical to {} and blocked a transfer.",
@@ -139,7 +140,7 @@ final class ZfsReceive {
   }
 
   /** Returns the names of a dataset's snapshots, oldest first, from a fresh listing. */
-  private List<String> snapshots(ZfsDatasetInfo part) throws IOException {
+  private List<String> listSnapshotNames(ZfsDatasetInfo part) throws IOException {
     return pool.zfs.runReadOnly(
         List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", part.name()));
   }

@@ -62,7 +62,7 @@ final class ZfsReplicaLayout {
       zfs.run("set", REPLACED_PROPERTY + "=" + EARLIER, earlier);
     }
     zfs.run("set", REPLACED_PROPERTY + "=" + LATEST, pool.replica);
-    pool.preserve(pool.replica, epoch);
+    pool.renameToPreservedCopy(pool.replica, epoch);
   }
 
   /**
@@ -97,10 +97,11 @@ final class ZfsReplicaLayout {
    * Renames the received datasets of a snapshot generation to their final paths in the replica, and
    * moves all other datasets out of the replica.
    *
-   * @param places maps each dataset's current name to its path in the replica
+   * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  void arrange(GenerationName name, Map<String, String> places, long epoch) throws IOException {
-    for (Map.Entry<String, String> part : places.entrySet()) {
+  void renameToTargetPaths(GenerationName name, Map<String, String> targetPaths, long epoch)
+      throws IOException {
+    for (Map.Entry<String, String> part : targetPaths.entrySet()) {
       zfs.run(
           "set",
           ZfsPool.TARGET_PATH_PROPERTY + "=." + part.getValue(),
@@ -114,11 +115,11 @@ final class ZfsReplicaLayout {
     for (String name : pool.childNamesInCopies()) {
       String dataset = pool.copies + "/" + name;
       if (dataset.startsWith(rewindPrefix)) {
-        cloneAt(
+        cloneReplicaAtGeneration(
             dataset,
             GenerationName.fromSnapshotName(dataset.substring(rewindPrefix.length()))
                 .orElseThrow());
-        pool.preserve(dataset, epoch);
+        pool.renameToPreservedCopy(dataset, epoch);
       } else if (dataset.equals(pool.incoming)) {
         Optional<GenerationName> complete =
             GenerationName.fromSnapshotName(pool.getProperty(ZfsPool.COMPLETE_PROPERTY, dataset));
@@ -135,7 +136,7 @@ final class ZfsReplicaLayout {
    * Clones a dataset tree at a generation to form the new replica. Each clone is promoted, so that
    * it owns the snapshots up to its origin and can receive incremental streams.
    */
-  private void cloneAt(String old, GenerationName at) throws IOException {
+  private void cloneReplicaAtGeneration(String old, GenerationName at) throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(old)) {
       String clone = pool.replica + part.path();
       if (part.snapshot(at).isEmpty() || !pool.exists(clone.substring(0, clone.lastIndexOf('/')))) {
@@ -166,11 +167,11 @@ final class ZfsReplicaLayout {
     Deque<ZfsDatasetInfo> leaving = new ArrayDeque<>();
     Set<String> notInGeneration = new HashSet<>();
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
-      Optional<String> place = part.snapshot(name).map(SnapshotOrBookmark::targetPath);
-      if (place.isEmpty()) {
+      Optional<String> targetPath = part.snapshot(name).map(SnapshotOrBookmark::targetPath);
+      if (targetPath.isEmpty()) {
         notInGeneration.add(part.name());
       }
-      if (place.equals(Optional.of(part.path())) && staying.contains(parent(part))) {
+      if (targetPath.equals(Optional.of(part.path())) && staying.contains(parent(part))) {
         staying.add(part.name());
       } else {
         leaving.push(part);
@@ -200,7 +201,7 @@ final class ZfsReplicaLayout {
             "ssyncd keeps {} as a preserved copy, which is not replicated, because {}.",
             top.name(),
             String.join(", and ", changes));
-        pool.preserve(top.name(), epoch);
+        pool.renameToPreservedCopy(top.name(), epoch);
         return;
       }
     }
@@ -211,13 +212,13 @@ final class ZfsReplicaLayout {
   }
 
   private void moveInIncomingParts(GenerationName name) throws IOException {
-    SortedMap<String, String> byPlace = new TreeMap<>();
+    SortedMap<String, String> byTargetPath = new TreeMap<>();
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       part.snapshot(name)
           .map(SnapshotOrBookmark::targetPath)
-          .ifPresent(place -> byPlace.put(place, part.name()));
+          .ifPresent(targetPath -> byTargetPath.put(targetPath, part.name()));
     }
-    for (Map.Entry<String, String> part : byPlace.entrySet()) {
+    for (Map.Entry<String, String> part : byTargetPath.entrySet()) {
       zfs.run("rename", part.getValue(), pool.replica + part.getKey());
     }
   }

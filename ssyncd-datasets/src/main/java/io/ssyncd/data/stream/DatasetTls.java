@@ -112,8 +112,8 @@ public final class DatasetTls {
         credentials.chain().toArray(X509Certificate[]::new));
     KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
     keys.init(store, new char[0]);
-    SSLContext made = SSLContext.getInstance("TLS");
-    made.init(keys.getKeyManagers(), new TrustManager[] {credentials.trust()}, null);
-    return made;
+    SSLContext newContext = SSLContext.getInstance("TLS");
+    newContext.init(keys.getKeyManagers(), new TrustManager[] {credentials.trust()}, null);
+    return newContext;
   }
 }

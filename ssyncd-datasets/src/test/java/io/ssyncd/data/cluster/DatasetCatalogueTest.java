@@ -23,10 +23,10 @@ class DatasetCatalogueTest {
   private static final int DAY = 24 * 60;
   private static final SnapshotRetention NEWEST = new SnapshotRetention(0, 0, 0, 0);
   private static final DatasetCatalogue STARTED =
-      new DatasetCatalogue(7, "a", "id", "", List.of(at(1)), new TreeMap<>());
+      new DatasetCatalogue(7, "a", "id", "", List.of(generationAt(1)), new TreeMap<>());
 
   /** Returns a dataset generation (snapshot) taken at the given minute. */
-  private static Generation at(long minute) {
+  private static Generation generationAt(long minute) {
     return new Generation(
         new DatasetSnapshot(new GenerationName(7, minute), "id" + minute, 0),
         minute * MINUTE,
@@ -38,14 +38,14 @@ class DatasetCatalogueTest {
    * Adds one generation per minute and applies the retention policy each time, while member "b" is
    * unreachable.
    */
-  private static DatasetCatalogue after(
+  private static DatasetCatalogue catalogueAfterMinutes(
       int minutes, DatasetCatalogue from, SnapshotRetention keep) {
     DataConfig config =
         new DataConfig(1, Duration.ofMinutes(1), keep, Duration.ofDays(1), 0, 0, 1, List.of());
     DatasetCatalogue now = from;
     for (int minute = 2; minute <= minutes; minute++) {
       now =
-          now.withNewest(at(minute))
+          now.withNewest(generationAt(minute))
               .afterRetention(
                   config,
                   List.of(new ClusterLink.Member("b", false, false, false, false)),
@@ -57,45 +57,61 @@ class DatasetCatalogueTest {
   @Test
   void keepsNewestGenerationOfEachRetentionPeriod() {
 
-    DatasetCatalogue later = after(2 * DAY + 70, STARTED, new SnapshotRetention(0, 2, 2, 2));
+    DatasetCatalogue later =
+        catalogueAfterMinutes(2 * DAY + 70, STARTED, new SnapshotRetention(0, 2, 2, 2));
 
     assertThat(later.generations())
-        .containsExactly(at(2 * DAY - 1), at(2 * DAY + 59), at(2 * DAY + 69), at(2 * DAY + 70));
+        .containsExactly(
+            generationAt(2 * DAY - 1),
+            generationAt(2 * DAY + 59),
+            generationAt(2 * DAY + 69),
+            generationAt(2 * DAY + 70));
   }
 
   @Test
   void clockJumpOfOneYearPrunesOnlyOneGeneration() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)
-                .selectRetained(List.of(at(1), at(2), at(3), at(365 * DAY))))
+                .selectRetained(
+                    List.of(
+                        generationAt(1),
+                        generationAt(2),
+                        generationAt(3),
+                        generationAt(365 * DAY))))
         .hasSize(3)
-        .doesNotContain(at(1).name());
+        .doesNotContain(generationAt(1).name());
   }
 
   @Test
   void keepsAbsentMembersBaseUntilTimeoutAndRemembersItAfterwards() {
-    DatasetCatalogue held = STARTED.withReplicaReport("b", at(1), null, MINUTE);
+    DatasetCatalogue held = STARTED.withReplicaReport("b", generationAt(1), null, MINUTE);
 
-    assertThat(after(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
+    assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
         .hasSize(64)
-        .contains(at(1));
-    DatasetCatalogue late = after(DAY + 2, held, NEWEST);
-    assertThat(late.generations()).containsExactly(at(DAY + 2));
-    assertThat(late.newestHeldBy("b")).isEqualTo(at(1));
+        .contains(generationAt(1));
+    DatasetCatalogue late = catalogueAfterMinutes(DAY + 2, held, NEWEST);
+    assertThat(late.generations()).containsExactly(generationAt(DAY + 2));
+    assertThat(late.newestHeldBy("b")).isEqualTo(generationAt(1));
   }
 
   @Test
   void keepsGenerationThatIsBeingTransferred() {
-    assertThat(after(9, STARTED.withReplicaReport("b", null, at(1), MINUTE), NEWEST).generations())
-        .containsExactly(at(1), at(9));
+    assertThat(
+            catalogueAfterMinutes(
+                    9, STARTED.withReplicaReport("b", null, generationAt(1), MINUTE), NEWEST)
+                .generations())
+        .containsExactly(generationAt(1), generationAt(9));
   }
 
   @Test
-  void aCopyOfUnchangedDataDoesNotAge() {
-    Generation still = new Generation(at(1).snapshot(), MINUTE, 9 * MINUTE, 1);
+  void replicaOfUnchangedDatasetStaysCurrent() {
+    Generation still = new Generation(generationAt(1).snapshot(), MINUTE, 9 * MINUTE, 1);
 
     assertThat(
-            STARTED.withReplicaReport("b", at(1), null, MINUTE).withNewest(still).newestHeldBy("b"))
+            STARTED
+                .withReplicaReport("b", generationAt(1), null, MINUTE)
+                .withNewest(still)
+                .newestHeldBy("b"))
         .isEqualTo(still);
   }
 
@@ -103,14 +119,14 @@ class DatasetCatalogueTest {
   void failoverMarksNewerReplicasAsDivergedAndNamesThem() {
     DatasetCatalogue before =
         STARTED
-            .withNewest(at(2))
-            .withReplicaReport("b", at(1), at(2), 0)
-            .withReplicaReport("c", at(2), null, 0);
+            .withNewest(generationAt(2))
+            .withReplicaReport("b", generationAt(1), generationAt(2), 0)
+            .withReplicaReport("c", generationAt(2), null, 0);
 
-    DatasetCatalogue next = before.afterTakeover(8, "b", "other", at(1), 2 * MINUTE);
+    DatasetCatalogue next = before.afterTakeover(8, "b", "other", generationAt(1), 2 * MINUTE);
 
     assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
-    assertThat(next.lineage()).containsOnly(at(1));
+    assertThat(next.lineage()).containsOnly(generationAt(1));
     assertThat(next.replicas()).containsOnlyKeys("a", "c");
     assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
   }
@@ -118,7 +134,10 @@ class DatasetCatalogueTest {
   @Test
   void appliesEntryOnceAndOnlyInCurrentEpoch() throws IOException {
     DatasetCatalogueTable table = new DatasetCatalogueTable();
-    DatasetCatalogue next = STARTED.withNewest(at(2)).withReplicaReport("b", at(1), at(2), 5);
+    DatasetCatalogue next =
+        STARTED
+            .withNewest(generationAt(2))
+            .withReplicaReport("b", generationAt(1), generationAt(2), 5);
     byte[] first = DatasetCatalogueTable.encodeEntry("www", null, STARTED);
     byte[] second = DatasetCatalogueTable.encodeEntry("www", STARTED, next);
 

@@ -24,7 +24,7 @@ class DatasetSnapshotResponseTest {
   void appendsTheFlagAfterTheFieldsOfRelease1() throws IOException {
     DatasetSnapshotResponse result = new DatasetSnapshotResponse(NEWEST, true);
 
-    assertThat(DatasetCodec.readGeneration(DatasetCodec.openMessage(result.encode())))
+    assertThat(DatasetCodec.readGeneration(DatasetCodec.openMessageForReading(result.encode())))
         .isEqualTo(NEWEST);
     assertThat(DatasetSnapshotResponse.decode(result.encode())).isEqualTo(result);
   }

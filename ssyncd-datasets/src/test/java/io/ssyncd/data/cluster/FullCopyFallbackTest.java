@@ -28,18 +28,18 @@ class FullCopyFallbackTest {
   private final FullCopyFallback fallback = new FullCopyFallback("www");
   private final List<String> attempts = new ArrayList<>();
 
-  private void record(SnapshotOffer offer) {
-    attempts.add(offer.parts().get(0).isReachableFrom("old") ? "incremental" : "full");
+  private void recordAttempt(SnapshotOffer offer) {
+    attempts.add(offer.parts().get(0).canUpdateIncrementallyFrom("old") ? "incremental" : "full");
   }
 
-  private void fail(int times, IOException failure) {
+  private void pullWithFailure(int times, IOException failure) {
     for (int i = 0; i < times; i++) {
       assertThatThrownBy(
               () ->
                   fallback.pull(
                       OFFER,
                       offer -> {
-                        record(offer);
+                        recordAttempt(offer);
                         throw failure;
                       }))
           .isSameAs(failure);
@@ -48,18 +48,18 @@ class FullCopyFallbackTest {
 
   @Test
   void triesAFullCopyAfterTwoFailuresAndThenAnIncrementalOneAgain() {
-    fail(4, new DatasetException(Reason.FAILED, "Operation not permitted"));
+    pullWithFailure(4, new DatasetException(Reason.FAILED, "Operation not permitted"));
 
     assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
   }
 
   @Test
   void ignoresNetworkFailuresFullDisksAndFailuresBeforeASuccess() throws IOException {
-    fail(3, new IOException("Connection reset"));
-    fail(3, new DatasetException(Reason.FULL, "No space left on device"));
-    fail(1, new DatasetException(Reason.FAILED, "once"));
-    fallback.pull(OFFER, this::record);
-    fail(2, new DatasetException(Reason.FAILED, "twice"));
+    pullWithFailure(3, new IOException("Connection reset"));
+    pullWithFailure(3, new DatasetException(Reason.FULL, "No space left on device"));
+    pullWithFailure(1, new DatasetException(Reason.FAILED, "once"));
+    fallback.pull(OFFER, this::recordAttempt);
+    pullWithFailure(2, new DatasetException(Reason.FAILED, "twice"));
 
     assertThat(attempts).containsOnly("incremental");
   }

@@ -35,7 +35,7 @@ class ReplicaAgeCheckTest {
         0);
   }
 
-  private Readiness.State at(long seconds) {
+  private Readiness.State readinessAt(long seconds) {
     return age.evaluate(catalogue, "b", pulled, failing, TimeUnit.SECONDS.toNanos(seconds)).state();
   }
 
@@ -47,10 +47,10 @@ class ReplicaAgeCheckTest {
   void anIdleDatasetIsReadyWhileTheLeaderConfirmsIt() {
     for (int second = 0; second <= 600; second += 60) {
       catalogue = catalogue.withNewest(generation(1, second));
-      assertThat(at(second)).isEqualTo(READY);
-      assertThat(at(second + 59)).isEqualTo(READY);
+      assertThat(readinessAt(second)).isEqualTo(READY);
+      assertThat(readinessAt(second + 59)).isEqualTo(READY);
     }
-    assertThat(at(700)).isEqualTo(NOT_READY);
+    assertThat(readinessAt(700)).isEqualTo(NOT_READY);
     assertThat(age.evaluate(catalogue, "a", 0, false, Long.MAX_VALUE / 2))
         .isEqualTo(Readiness.READY);
   }
@@ -61,55 +61,55 @@ class ReplicaAgeCheckTest {
     catalogue = catalogue.withNewest(generation(2, 3600));
     for (int second = 60; second < 115; second += 5) {
       pulled++;
-      assertThat(at(second)).isEqualTo(READY);
+      assertThat(readinessAt(second)).isEqualTo(READY);
     }
   }
 
   @Test
   void aStalledTransferIsNotReadyUntilItCompletes() {
     catalogue = catalogue.withNewest(generation(2, 60));
-    assertThat(at(60)).isEqualTo(READY);
-    assertThat(at(80)).isEqualTo(NOT_READY);
+    assertThat(readinessAt(60)).isEqualTo(READY);
+    assertThat(readinessAt(80)).isEqualTo(NOT_READY);
     pulled++;
-    assertThat(at(81)).isEqualTo(CATCHING_UP);
+    assertThat(readinessAt(81)).isEqualTo(CATCHING_UP);
     completeTransfer();
-    assertThat(at(82)).isEqualTo(READY);
+    assertThat(readinessAt(82)).isEqualTo(READY);
   }
 
   @Test
   void transfersThatKeepFailingAreNoProgress() {
     catalogue = catalogue.withNewest(generation(2, 60));
     failing = true;
-    assertThat(at(60)).isEqualTo(READY);
+    assertThat(readinessAt(60)).isEqualTo(READY);
     pulled++;
-    assertThat(at(80)).isEqualTo(NOT_READY);
+    assertThat(readinessAt(80)).isEqualTo(NOT_READY);
   }
 
   @Test
   void aMemberThatWasAwayCatchesUp() {
     catalogue = catalogue.withNewest(generation(30, 1800));
-    assertThat(at(0)).isEqualTo(CATCHING_UP);
+    assertThat(readinessAt(0)).isEqualTo(CATCHING_UP);
     completeTransfer();
-    assertThat(at(1)).isEqualTo(READY);
+    assertThat(readinessAt(1)).isEqualTo(READY);
   }
 
-  private void confirmAt(long... seconds) {
+  private void confirmUnchangedAt(long... seconds) {
     for (long second : seconds) {
       catalogue = catalogue.withNewest(generation(1, second));
-      assertThat(at(second)).isEqualTo(READY);
+      assertThat(readinessAt(second)).isEqualTo(READY);
     }
   }
 
   @Test
   void aLeadersLongerIntervalIsLearned() {
-    confirmAt(0, 300, 600);
-    assertThat(at(899)).isEqualTo(READY);
-    assertThat(at(920)).isEqualTo(NOT_READY);
+    confirmUnchangedAt(0, 300, 600);
+    assertThat(readinessAt(899)).isEqualTo(READY);
+    assertThat(readinessAt(920)).isEqualTo(NOT_READY);
   }
 
   @Test
   void oneOutageDoesNotExtendTheInterval() {
-    confirmAt(0, 60, 3600);
-    assertThat(at(3680)).isEqualTo(NOT_READY);
+    confirmUnchangedAt(0, 60, 3600);
+    assertThat(readinessAt(3680)).isEqualTo(NOT_READY);
   }
 }

@@ -43,8 +43,8 @@ class BtrfsDriverTest extends DriverContract {
     a.snapshot(2);
     a.driver.convertToReplica(EPOCH);
 
-    assertThat(a.inCopies(a.set.name() + ".lost-7", "nested/text")).hasContent("in no snapshot");
-    Path lost = a.inCopies(a.set.name() + ".lost-7", "");
+    assertThat(a.fileInCopy(a.set.name() + ".lost-7", "nested/text")).hasContent("in no snapshot");
+    Path lost = a.fileInCopy(a.set.name() + ".lost-7", "");
     assertThat(a.driver.dropPreservedCopy(a.set.name() + ".lost-7", true))
         .containsExactly(lost + "/nested", lost.toString());
     assertThat(lost.resolve("nested/text")).exists();
@@ -53,7 +53,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void aSetThatAContainerHasMountedIsInUse() {
+  void datasetMountedByContainerIsInUse() {
     String elsewhere = a.host.mountPoint() + "/a container";
     a.host
         .run("mount", "--mkdir", "--bind", a.host.mountPoint() + "/" + a.set.name(), elsewhere)
@@ -67,10 +67,10 @@ class BtrfsDriverTest extends DriverContract {
    * dataset name, the live path and the directory for copies.
    */
   static final class StepDown {
-    public static void main(String[] words) throws IOException {
+    public static void main(String[] arguments) throws IOException {
       DatasetDriver driver =
           DatasetDrivers.create(
-              new Dataset(words[0], Dataset.FileSystem.BTRFS, words[1], words[2]));
+              new Dataset(arguments[0], Dataset.FileSystem.BTRFS, arguments[1], arguments[2]));
       driver.takeOffline(EPOCH);
       driver.takeSnapshot(generation(2), generation(1));
       driver.convertToReplica(EPOCH);
@@ -96,7 +96,7 @@ class BtrfsDriverTest extends DriverContract {
       writer.write("too late".getBytes(StandardCharsets.UTF_8));
     }
 
-    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).hasContent("too late");
+    assertThat(a.fileInCopy(a.set.name() + ".lost-7", "text")).hasContent("too late");
   }
 
   @Test
@@ -130,11 +130,11 @@ class BtrfsDriverTest extends DriverContract {
     a.write("text", "two");
     a.stepDown(2);
     a.driver.recover(EPOCH);
-    assertThat(entries(a)).hasSize(3).anyMatch(name -> name.startsWith(".retired-"));
+    assertThat(copyNameSuffixes(a)).hasSize(3).anyMatch(name -> name.startsWith(".retired-"));
 
     a.endQuarantine();
 
-    assertThat(entries(a)).containsExactly("@ssyncd-7-1", "@ssyncd-7-2");
+    assertThat(copyNameSuffixes(a)).containsExactly("@ssyncd-7-1", "@ssyncd-7-2");
   }
 
   @Test
@@ -142,24 +142,27 @@ class BtrfsDriverTest extends DriverContract {
     a.stepDown(2);
     a.goLive(2);
     a.stepDown(3);
-    List<String> both = entries(a).stream().filter(name -> name.startsWith(".")).toList();
+    List<String> both = copyNameSuffixes(a).stream().filter(name -> name.startsWith(".")).toList();
 
     a.driver.recover(EPOCH);
 
     assertThat(both).hasSize(2);
-    assertThat(entries(a)).filteredOn(name -> name.startsWith(".")).hasSize(1).isSubsetOf(both);
+    assertThat(copyNameSuffixes(a))
+        .filteredOn(name -> name.startsWith("."))
+        .hasSize(1)
+        .isSubsetOf(both);
   }
 
   @Test
   void keepsAWriteBetweenTheLastSnapshotAndTheStepDown() throws IOException {
     a.driver.takeOffline(EPOCH);
     a.snapshot(2);
-    Files.writeString(a.inCopies(a.set.name() + ".down", "text"), "too late");
+    Files.writeString(a.fileInCopy(a.set.name() + ".down", "text"), "too late");
     a.driver.convertToReplica(EPOCH);
 
     a.endQuarantine();
 
-    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).hasContent("too late");
+    assertThat(a.fileInCopy(a.set.name() + ".lost-7", "text")).hasContent("too late");
   }
 
   /**
@@ -178,14 +181,14 @@ class BtrfsDriverTest extends DriverContract {
 
     a.driver.recover(EPOCH);
 
-    Path lost = a.inCopies(a.set.name() + ".lost-7", "");
+    Path lost = a.fileInCopy(a.set.name() + ".lost-7", "");
     assertThat(lost.resolve("text")).hasContent("undetected");
     assertThatThrownBy(() -> Files.createFile(lost.resolve("new")))
         .hasMessageContaining("Read-only file system");
   }
 
   @Test
-  void aLoopDeviceKeepsTheSetInUse() throws IOException {
+  void loopDeviceKeepsDatasetInUse() throws IOException {
     a.sh("truncate -s 8M $1/image; mkfs.ext4 -q $1/image; mount --mkdir -o loop $1/image loop");
     try {
       assertThatThrownBy(() -> a.driver.takeOffline(EPOCH)).hasMessageContaining("the loop device");
@@ -198,7 +201,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void anOverlayKeepsTheSetInUse() throws IOException {
+  void overlayMountKeepsDatasetInUse() throws IOException {
     a.sh(
         "mkdir \"$1/up per\" $1/work lower merged; mount -t overlay none merged"
             + " -o \"lowerdir=$PWD/lower,upperdir=$PWD/$1/up per,workdir=$PWD/$1/work\"");
@@ -245,7 +248,7 @@ class BtrfsDriverTest extends DriverContract {
     DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
 
-    assertThat(b.pulled).hasValueLessThan(LARGE / 10);
+    assertThat(b.pulledBytes).hasValueLessThan(LARGE / 10);
     assertThat(b.driver.snapshots()).containsExactly(first, second, third);
     assertThat(b.driver.snapshots()).extracting(DatasetSnapshot::id).doesNotHaveDuplicates();
     b.goLive(3);
@@ -264,7 +267,7 @@ class BtrfsDriverTest extends DriverContract {
     a.driver.recover(EPOCH);
     b.driver.recover(EPOCH);
 
-    assertThat(a.inCopies(a.set.name() + ".lost-7", "text")).content().startsWith("only in");
+    assertThat(a.fileInCopy(a.set.name() + ".lost-7", "text")).content().startsWith("only in");
     assertThat(b.driver.snapshots()).containsExactly(first);
   }
 
@@ -277,7 +280,7 @@ class BtrfsDriverTest extends DriverContract {
 
     a.driver.prune(Set.of(generation(1), uncommitted, generation(3)), Set.of());
 
-    assertThat(entries(a)).containsExactly(".lost-0", ".lost-7");
+    assertThat(copyNameSuffixes(a)).containsExactly(".lost-0", ".lost-7");
   }
 
   @Test
@@ -324,7 +327,7 @@ class BtrfsDriverTest extends DriverContract {
    * Returns the names of the dataset's entries in the directory for copies, without the dataset
    * name prefix.
    */
-  private static List<String> entries(TestDisk disk) throws IOException {
+  private static List<String> copyNameSuffixes(TestDisk disk) throws IOException {
     return BtrfsPreservedCopies.listEntryNames(Path.of(disk.set.copies())).stream()
         .filter(name -> name.matches(disk.set.name() + "[.@].*"))
         .map(name -> name.substring(disk.set.name().length()))

@@ -63,7 +63,7 @@ abstract class DriverContract {
   }
 
   @BeforeEach
-  void copy() throws IOException {
+  void createDatasetAndReplica() throws IOException {
     sets++;
     a = new TestDisk(hosts.get(0), kind, "s" + sets);
     b = new TestDisk(hosts.get(1), kind, "s" + sets);
@@ -76,19 +76,19 @@ abstract class DriverContract {
 
   @Test
   void replicatesIncrementallyAndMakesReplicaLive() throws IOException {
-    assertThat(b.pulled).hasValueGreaterThan(LARGE);
+    assertThat(b.pulledBytes).hasValueGreaterThan(LARGE);
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);
 
     int kills =
-        b.killedAfterEachCommand(
+        b.runWithCrashAfterEachCommand(
             () -> {
               assertThat(b.driver.snapshots()).contains(first);
               b.pull(a, 2);
             });
 
     assertThat(b.driver.snapshots()).as("after %d kills", kills).containsExactly(first, second);
-    assertThat(b.pulled).hasValueLessThan(LARGE / 10);
+    assertThat(b.pulledBytes).hasValueLessThan(LARGE / 10);
     assertThat(b.file("text")).doesNotExist();
     b.driver.prune(Set.of(first.name()), Set.of());
     b.goLive(2);
@@ -120,7 +120,7 @@ abstract class DriverContract {
     DatasetSnapshot lost = a.snapshot(2);
     a.driver.convertToReplica(EPOCH);
 
-    a.killedAfterEachCommand(
+    a.runWithCrashAfterEachCommand(
         () -> {
           assertThat(a.driver.snapshots()).contains(first);
           if (a.driver.snapshots().contains(lost)) {
@@ -129,17 +129,17 @@ abstract class DriverContract {
         });
     a.pull(b, 3);
 
-    assertThat(a.pulled).hasValueLessThan(LARGE / 10);
+    assertThat(a.pulledBytes).hasValueLessThan(LARGE / 10);
     a.driver.prune(Set.of(generation(1)), Set.of());
     a.goLive(3);
     assertThat(a.file("text")).hasContent("of b");
-    String aside = a.set.name() + ".lost-7";
-    assertThat(a.driver.dropPreservedCopy(aside, true))
+    String preservedName = a.set.name() + ".lost-7";
+    assertThat(a.driver.dropPreservedCopy(preservedName, true))
         .isNotEmpty()
-        .allMatch(each -> each.contains(aside));
-    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(aside);
-    assertThat(a.inCopies(aside, "text")).hasContent("only on a");
-    a.driver.dropPreservedCopy(aside, false);
+        .allMatch(each -> each.contains(preservedName));
+    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(preservedName);
+    assertThat(a.fileInCopy(preservedName, "text")).hasContent("only on a");
+    a.driver.dropPreservedCopy(preservedName, false);
     assertThat(a.driver.diskStatus().preservedCopies()).isEmpty();
     assertThat(a.driver.snapshots()).contains(third);
   }
@@ -161,7 +161,7 @@ abstract class DriverContract {
     a.driver.prune(Set.of(generation(1)), Set.of());
 
     assertThat(
-            b.killedAfterEachCommand(
+            b.runWithCrashAfterEachCommand(
                 () -> {
                   assertThat(b.driver.snapshots()).containsAnyOf(first, second);
                   b.pull(a, 2);
@@ -171,7 +171,7 @@ abstract class DriverContract {
     b.goLive(2);
     assertThat(b.file("text")).hasContent("two");
     String old = b.set.name() + (kind == Dataset.FileSystem.ZFS ? ".lost-7" : "@ssyncd-7-1");
-    assertThat(b.inCopies(old, "text")).hasContent("one");
+    assertThat(b.fileInCopy(old, "text")).hasContent("one");
   }
 
   @Test
@@ -182,7 +182,7 @@ abstract class DriverContract {
     b.goLive(1);
 
     assertThat(b.file("text")).hasContent("one");
-    assertThat(b.inCopies(b.set.name() + ".lost-7", "text")).hasContent("a stranger's");
+    assertThat(b.fileInCopy(b.set.name() + ".lost-7", "text")).hasContent("a stranger's");
   }
 
   @Test

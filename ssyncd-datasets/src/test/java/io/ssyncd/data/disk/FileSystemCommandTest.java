@@ -41,7 +41,7 @@ class FileSystemCommandTest {
 
     assertThatThrownBy(
             () ->
-                program.read(
+                program.runAndParseOutput(
                     List.of("send"),
                     from -> {
                       byte[] line = new byte[32];
@@ -57,7 +57,7 @@ class FileSystemCommandTest {
   }
 
   @Test
-  void runsADestructiveCommandOnlyWithAProofThatHolds() throws IOException {
+  void runsDestructiveCommandOnlyWithValidDeletionProof() throws IOException {
     FileSystemCommand program = script("rwx------", "touch \"$0.ran\"");
     DatasetSnapshot first = new DatasetSnapshot(new GenerationName(7, 1), "a", 0);
     DatasetSnapshot second = new DatasetSnapshot(new GenerationName(7, 2), "b", 0);
@@ -67,18 +67,18 @@ class FileSystemCommandTest {
     assertThatIllegalArgumentException().isThrownBy(() -> program.run("subvolume", "delete", "x"));
     for (DeletionProof failing :
         List.of(
-            DeletionProof.superseded(second.name(), List.of(first, second)),
-            DeletionProof.superseded(first.name(), List.of(first, twin)),
-            DeletionProof.superseded(first.name(), List.of(first, uncommitted)),
-            DeletionProof.duplicate("x", true),
-            DeletionProof.incomplete("x").unless(true, "it is in use"),
-            DeletionProof.droppedByOperator(new PreservedCopyNames("www"), "www"))) {
+            DeletionProof.forSupersededSnapshot(second.name(), List.of(first, second)),
+            DeletionProof.forSupersededSnapshot(first.name(), List.of(first, twin)),
+            DeletionProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
+            DeletionProof.forDuplicate("x", true),
+            DeletionProof.forIncompleteData("x").invalidatedBy(true, "it is in use"),
+            DeletionProof.forOperatorDrop(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");
     }
     assertThat(dir.resolve("btrfs.ran")).doesNotExist();
 
-    DeletionProof proof = DeletionProof.superseded(first.name(), List.of(first, second));
+    DeletionProof proof = DeletionProof.forSupersededSnapshot(first.name(), List.of(first, second));
     program.destroy(proof, "subvolume", "delete", "x");
     assertThat(dir.resolve("btrfs.ran")).exists();
   }

@@ -36,7 +36,7 @@ final class TestDisk {
 
   final DataHost host;
   Dataset set;
-  final AtomicLong pulled = new AtomicLong();
+  final AtomicLong pulledBytes = new AtomicLong();
   DatasetDriver driver;
   private Duration quarantine = RetiredSubvolume.QUARANTINE;
   private final Set<List<String>> survived = new HashSet<>();
@@ -65,7 +65,7 @@ final class TestDisk {
   }
 
   interface Observer {
-    void see(List<String> command) throws IOException;
+    void onCommand(List<String> command) throws IOException;
   }
 
   Observer beforeCommand = command -> {};
@@ -111,7 +111,7 @@ final class TestDisk {
               throw new Killed();
             }
             commands.add(arguments);
-            beforeCommand.see(arguments);
+            beforeCommand.onCommand(arguments);
             dead = crashesEnabled && !readOnly && survived.add(arguments);
             last = super.start(arguments);
             return last;
@@ -157,13 +157,13 @@ final class TestDisk {
    * Runs the step with a simulated crash after each new modifying command, recovering and retrying
    * until the step completes. Returns the number of crashes.
    */
-  int killedAfterEachCommand(Step step) throws IOException {
+  int runWithCrashAfterEachCommand(Step step) throws IOException {
     crashesEnabled = true;
     for (int kills = 0; ; kills++) {
       dead = false;
       driver = open();
       try {
-        driver.beginStep();
+        driver.beginCycle();
         driver.recover(EPOCH);
         step.run();
         // The driver was re-created above to drop its caches, because tests go on to modify the
@@ -186,8 +186,8 @@ final class TestDisk {
     }
   }
 
-  String zfs(String... words) {
-    return host.run(Stream.concat(Stream.of("zfs"), Stream.of(words)).toArray(String[]::new))
+  String zfs(String... arguments) {
+    return host.run(Stream.concat(Stream.of("zfs"), Stream.of(arguments)).toArray(String[]::new))
         .assertSuccess()
         .out()
         .strip();
@@ -201,7 +201,7 @@ final class TestDisk {
    * Returns the path of a file in the named replica or preserved copy. On ZFS, mounts that copy
    * first.
    */
-  Path inCopies(String name, String path) {
+  Path fileInCopy(String name, String path) {
     if (!isZfs()) {
       return Path.of(set.copies(), name, path);
     }
@@ -231,8 +231,8 @@ final class TestDisk {
    */
   void pull(TestDisk from, int number, Predicate<SnapshotOffer.StreamRequest> breaks)
       throws IOException {
-    SnapshotOffer offer = from.driver.offer(generation(number));
-    pulled.set(0);
+    SnapshotOffer offer = from.driver.createOffer(generation(number));
+    pulledBytes.set(0);
     driver.pull(
         generation(number),
         new SnapshotOffer() {
@@ -250,7 +250,7 @@ final class TestDisk {
           public void send(StreamRequest request, OutputStream to) throws IOException {
             ByteArrayOutputStream stream = new ByteArrayOutputStream();
             offer.send(request, stream);
-            pulled.addAndGet(stream.size());
+            pulledBytes.addAndGet(stream.size());
             if (breaks.test(request)) {
               to.write(stream.toByteArray(), 0, stream.size() / 2);
               throw new IOException("the connection broke");

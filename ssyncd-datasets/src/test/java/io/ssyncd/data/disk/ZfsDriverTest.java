@@ -31,7 +31,7 @@ class ZfsDriverTest extends DriverContract {
    * Creates child datasets on host a, each with a file that contains the child's original path, and
    * replicates them to host b as generation 2.
    */
-  private DatasetSnapshot children(String... paths) throws IOException {
+  private DatasetSnapshot createAndReplicateChildren(String... paths) throws IOException {
     for (String path : paths) {
       a.zfs("create", a.set.live() + "/" + path);
       a.write(path + "/text", path);
@@ -46,7 +46,7 @@ class ZfsDriverTest extends DriverContract {
   void cachesListingUntilOwnChangeOrNextStep() throws IOException {
     a.write("text", "more");
     DatasetSnapshot second = a.snapshot(2);
-    b.driver.beginStep();
+    b.driver.beginCycle();
     assertThat(b.driver.snapshots()).containsExactly(first);
     b.commands.clear();
     for (int i = 0; i < 10; i++) {
@@ -58,13 +58,13 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.driver.snapshots()).containsExactly(first, second);
 
     b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshotName());
-    b.driver.beginStep();
+    b.driver.beginCycle();
     assertThat(b.driver.snapshots()).containsExactly(second);
   }
 
   @Test
   void replicatesRenamedDeletedAndRecreatedChildrenDespiteCrashes() throws IOException {
-    DatasetSnapshot second = children("p", "p/deep one", "q");
+    DatasetSnapshot second = createAndReplicateChildren("p", "p/deep one", "q");
     String live = a.set.live();
     a.driver.takeOffline(EPOCH);
     a.zfs("destroy", "-r", live + "/q");
@@ -77,7 +77,7 @@ class ZfsDriverTest extends DriverContract {
     DatasetSnapshot third = a.snapshot(3);
 
     assertThat(
-            b.killedAfterEachCommand(
+            b.runWithCrashAfterEachCommand(
                 () -> {
                   assertThat(b.driver.snapshots()).containsAnyOf(second, third);
                   b.pull(a, 3, request -> request.base().isEmpty() && !request.path().equals("/p"));
@@ -98,8 +98,8 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void childrenAheadOfCompleteGenerationDoNotGoLive() throws IOException {
-    children("p");
+  void childDatasetsOfPartlyReceivedGenerationDoNotGoLive() throws IOException {
+    createAndReplicateChildren("p");
     a.write("p/text", "ahead");
     a.zfs("create", a.set.live() + "/new");
     a.snapshot(3);
@@ -115,7 +115,7 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void pullsChildDatasetsInParallel() throws IOException {
-    children("p", "q");
+    createAndReplicateChildren("p", "q");
     DatasetSnapshot third = a.snapshot(3);
     AtomicInteger begun = new AtomicInteger();
 
@@ -133,13 +133,13 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void usesEarlierCommonSnapshotInsteadOfFullCopy() throws IOException {
-    children("p");
+    createAndReplicateChildren("p");
     a.snapshot(3);
     b.pull(a, 3);
     DatasetSnapshot fourth = a.snapshot(4);
     a.zfs("destroy", "-r", a.set.live() + "@ssyncd-7-3");
 
-    b.killedAfterEachCommand(() -> b.pull(a, 4, request -> request.base().isEmpty()));
+    b.runWithCrashAfterEachCommand(() -> b.pull(a, 4, request -> request.base().isEmpty()));
 
     assertThat(b.driver.snapshots()).contains(fourth);
     assertThat(b.zfs("list", "-t", "snapshot")).contains(b.set.name() + ".lost-7/p@ssyncd-7-3");
@@ -149,7 +149,7 @@ class ZfsDriverTest extends DriverContract {
   void preservesManualWritesToReplica() throws IOException {
     String copy = b.set.copies() + "/" + b.set.name();
     b.zfs("set", "readonly=off", copy);
-    Files.writeString(b.inCopies(b.set.name(), "text"), "by hand");
+    Files.writeString(b.fileInCopy(b.set.name(), "text"), "by hand");
     b.zfs("unmount", copy);
     a.snapshot(2);
 
@@ -157,7 +157,7 @@ class ZfsDriverTest extends DriverContract {
 
     b.goLive(2);
     assertThat(b.file("text")).hasContent("one");
-    assertThat(b.inCopies(b.set.name() + ".lost-7", "text")).hasContent("by hand");
+    assertThat(b.fileInCopy(b.set.name() + ".lost-7", "text")).hasContent("by hand");
   }
 
   @Test
@@ -179,13 +179,14 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void recursiveSnapshotsDuringEveryReceiveDoNotBlockReplication() throws IOException {
-    children("p");
-    b.zfs("snapshot", "-r", copyOnB() + "@before");
+    createAndReplicateChildren("p");
+    b.zfs("snapshot", "-r", replicaNameOnB() + "@before");
     a.write("large", "y".repeat(LARGE));
     a.write("p/large", "z".repeat(LARGE));
     DatasetSnapshot third = a.snapshot(3);
     AtomicInteger taken = new AtomicInteger();
-    b.duringStream = () -> b.zfs("snapshot", "-r", copyOnB() + "@auto" + taken.incrementAndGet());
+    b.duringStream =
+        () -> b.zfs("snapshot", "-r", replicaNameOnB() + "@auto" + taken.incrementAndGet());
 
     b.pull(a, 3);
 
@@ -193,64 +194,66 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.driver.snapshots()).contains(third);
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
     assertThat(b.zfs("list", "-t", "snapshot"))
-        .contains(copyOnB() + "@before", copyOnB() + "/p@before");
+        .contains(replicaNameOnB() + "@before", replicaNameOnB() + "/p@before");
   }
 
   @Test
-  void aHeldSnapshotFromDuringAReceiveIsKeptAndNamed() throws IOException {
+  void keepsAndReportsSnapshotHeldByAnotherToolDuringReceive() throws IOException {
     a.write("large", "y".repeat(LARGE));
     a.snapshot(2);
     b.duringStream =
         () -> {
-          b.zfs("snapshot", copyOnB() + "@held");
-          b.zfs("hold", "backup", copyOnB() + "@held");
+          b.zfs("snapshot", replicaNameOnB() + "@held");
+          b.zfs("hold", "backup", replicaNameOnB() + "@held");
         };
 
     assertThatThrownBy(() -> b.pull(a, 2)).hasMessageContainingAll("another tool", "@held");
 
-    assertThat(b.zfs("list", "-t", "snapshot")).contains(copyOnB() + "@held");
+    assertThat(b.zfs("list", "-t", "snapshot")).contains(replicaNameOnB() + "@held");
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
   @Test
   void fullCopiesKeepTheHostsPropertiesAndDoNotPileUp() throws IOException {
-    b.zfs("set", "my:backup=two words", copyOnB());
+    b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
       a.driver.prune(Set.of(generation(number - 1)), Set.of());
       b.pull(a, number);
-      assertThat(b.zfs("get", "-Ho", "value", "my:backup", copyOnB())).isEqualTo("two words");
+      assertThat(b.zfs("get", "-Ho", "value", "my:backup", replicaNameOnB()))
+          .isEqualTo("two words");
     }
     DatasetSnapshot fourth = a.snapshot(4);
     a.driver.prune(Set.of(generation(3)), Set.of());
 
     assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("ssyncdctl data drop");
 
-    b.driver.dropPreservedCopy(lost(), false);
+    b.driver.dropPreservedCopy(preservedCopyName(), false);
     b.pull(a, 4);
     assertThat(b.driver.snapshots()).containsExactly(fourth);
   }
 
   @Test
   void localPropertiesSurviveRewindDespiteCrashes() throws IOException {
-    children("p");
+    createAndReplicateChildren("p");
     DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
     Map<String, String> properties =
         Map.of("quota", "104857600", "reservation", "10485760", "my:backup", "on");
-    properties.forEach((name, value) -> b.zfs("set", name + "=" + value, copyOnB() + "/p"));
+    properties.forEach((name, value) -> b.zfs("set", name + "=" + value, replicaNameOnB() + "/p"));
 
-    b.killedAfterEachCommand(
+    b.runWithCrashAfterEachCommand(
         () -> {
           if (b.driver.snapshots().contains(third)) {
             b.driver.rewind(generation(2), EPOCH);
           }
         });
 
-    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     properties.forEach(
         (name, value) ->
-            assertThat(b.zfs("get", "-Hpo", "value", name, copyOnB() + "/p")).isEqualTo(value));
+            assertThat(b.zfs("get", "-Hpo", "value", name, replicaNameOnB() + "/p"))
+                .isEqualTo(value));
   }
 
   @Test
@@ -261,7 +264,7 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.driver.diskStatus().strayPaths())
         .containsExactly(b.host.mountPoint() + "/" + b.set.name());
 
-    b.killedAfterEachCommand(
+    b.runWithCrashAfterEachCommand(
         () -> {
           if (b.driver.liveId() == null) {
             b.driver.prepareToGoLive(generation(1), EPOCH);
@@ -269,13 +272,13 @@ class ZfsDriverTest extends DriverContract {
           b.driver.goLive(EPOCH);
         });
 
-    Path kept = b.host.mountPoint().resolve("." + lost());
+    Path kept = b.host.mountPoint().resolve("." + preservedCopyName());
     assertThat(b.file("text")).hasContent("one");
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
-    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
-    assertThat(b.driver.dropPreservedCopy(lost(), true)).contains(kept.toString());
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
+    assertThat(b.driver.dropPreservedCopy(preservedCopyName(), true)).contains(kept.toString());
     assertThat(b.host.pathFromOutside(kept).resolve("only-here")).hasContent("of b");
-    b.driver.dropPreservedCopy(lost(), false);
+    b.driver.dropPreservedCopy(preservedCopyName(), false);
     assertThat(b.host.pathFromOutside(kept)).doesNotExist();
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
@@ -304,7 +307,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void aMissingMountPointIsAnObstacleOnlyIfItIsInherited() throws IOException {
+  void missingMountPointBlocksFailoverOnlyIfInherited() throws IOException {
     String above = "tank/unmounted-" + b.set.name();
     b.zfs("create", "-o", "mountpoint=none", above);
     b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.copies());
@@ -324,20 +327,20 @@ class ZfsDriverTest extends DriverContract {
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
 
-    b.driver.dropPreservedCopy(lost(), false);
+    b.driver.dropPreservedCopy(preservedCopyName(), false);
 
-    assertThat(b.file("").resolveSibling("." + lost())).doesNotExist();
+    assertThat(b.file("").resolveSibling("." + preservedCopyName())).doesNotExist();
     assertThat(b.file("").resolveSibling(b.set.name() + "-target/text")).hasContent("kept");
   }
 
   @Test
   void aDryRunListsEveryDatasetAndSnapshot() throws IOException {
-    children("p");
-    b.zfs("snapshot", copyOnB() + "/p@mine");
+    createAndReplicateChildren("p");
+    b.zfs("snapshot", replicaNameOnB() + "/p@mine");
     b.driver.rewind(null, EPOCH);
-    String top = b.set.copies() + "/" + lost();
+    String top = b.set.copies() + "/" + preservedCopyName();
 
-    assertThat(b.driver.dropPreservedCopy(lost(), true))
+    assertThat(b.driver.dropPreservedCopy(preservedCopyName(), true))
         .containsExactly(
             top,
             top + "@ssyncd-7-1",
@@ -348,8 +351,8 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesWritesToChildAheadOfCompleteGeneration() throws IOException {
-    children("p");
+  void preservesWritesToChildDatasetOfPartlyReceivedGeneration() throws IOException {
+    createAndReplicateChildren("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
@@ -357,29 +360,29 @@ class ZfsDriverTest extends DriverContract {
 
     b.driver.prepareToGoLive(generation(2), EPOCH);
 
-    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
-    assertThat(b.inCopies(lost() + "/p", "text")).hasContent("by hand");
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
+    assertThat(b.fileInCopy(preservedCopyName() + "/p", "text")).hasContent("by hand");
   }
 
   @Test
   void preservesWritesToIncomingChildDataset() throws IOException {
     a.zfs("create", a.set.live() + "/new");
     a.snapshot(2);
-    String id = a.driver.offer(generation(2)).parts().get(1).id();
+    String id = a.driver.createOffer(generation(2)).parts().get(1).id();
     assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + ".incoming/" + id);
 
     b.goLive(1);
 
-    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost());
-    assertThat(b.inCopies(lost() + "/" + id, "text")).hasContent("by hand");
+    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
+    assertThat(b.fileInCopy(preservedCopyName() + "/" + id, "text")).hasContent("by hand");
   }
 
   @Test
   void pruningPreservesModifiedDeletedChildrenAndLocalOnlyChildren() throws IOException {
-    children("p");
-    b.zfs("create", copyOnB() + "/own");
+    createAndReplicateChildren("p");
+    b.zfs("create", replicaNameOnB() + "/own");
     a.driver.takeOffline(EPOCH);
     a.zfs("destroy", "-r", a.set.live() + "/p");
     a.snapshot(3);
@@ -388,8 +391,9 @@ class ZfsDriverTest extends DriverContract {
 
     b.driver.prune(Set.of(generation(1), generation(2)), Set.of());
 
-    assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(lost(), lost() + "-2");
-    assertThat(b.inCopies(lost() + "-2", "text")).hasContent("by hand");
+    assertThat(b.driver.diskStatus().preservedCopies())
+        .containsExactly(preservedCopyName(), preservedCopyName() + "-2");
+    assertThat(b.fileInCopy(preservedCopyName() + "-2", "text")).hasContent("by hand");
   }
 
   @Test
@@ -399,14 +403,14 @@ class ZfsDriverTest extends DriverContract {
 
     a.driver.prune(Set.of(generation(2)), Set.of());
 
-    String kept = a.set.live() + "@" + lost();
-    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(lost());
-    assertThat(a.driver.dropPreservedCopy(lost(), false)).containsExactly(kept);
+    String kept = a.set.live() + "@" + preservedCopyName();
+    assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
+    assertThat(a.driver.dropPreservedCopy(preservedCopyName(), false)).containsExactly(kept);
     assertThat(a.zfs("list", "-t", "snapshot")).doesNotContain(kept);
   }
 
   @Test
-  void destructiveCommandsNeedAProof() {
+  void rejectsDestructiveCommandsWithoutDeletionProof() {
     FileSystemCommand zfs = new FileSystemCommand(List.of("false"));
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
@@ -419,11 +423,11 @@ class ZfsDriverTest extends DriverContract {
         .hasMessageContaining("exit code 1");
   }
 
-  private String copyOnB() {
+  private String replicaNameOnB() {
     return b.set.copies() + "/" + b.set.name();
   }
 
-  private String lost() {
+  private String preservedCopyName() {
     return b.set.name() + ".lost-7";
   }
 
@@ -434,13 +438,13 @@ class ZfsDriverTest extends DriverContract {
   private void writeByHand(String name) throws IOException {
     b.zfs("set", "canmount=noauto", b.set.copies() + "/" + name);
     b.zfs("set", "readonly=off", b.set.copies() + "/" + name);
-    Files.writeString(b.inCopies(name, "text"), "by hand");
+    Files.writeString(b.fileInCopy(name, "text"), "by hand");
     b.zfs("unmount", b.set.copies() + "/" + name);
   }
 
   @Test
   void refusesToSendStreamThatWasNotOffered() throws IOException {
-    SnapshotOffer offer = a.driver.offer(generation(1));
+    SnapshotOffer offer = a.driver.createOffer(generation(1));
     for (SnapshotOffer.StreamRequest request :
         List.of(
             new SnapshotOffer.StreamRequest("/../copies", "", ""),

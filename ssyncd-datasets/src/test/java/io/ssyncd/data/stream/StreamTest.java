@@ -26,12 +26,12 @@ class StreamTest {
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
   private static final byte[] LONG = "0123456".repeat(50_000).getBytes(StandardCharsets.UTF_8);
   private static final DatasetStreamServer.Handler ECHO =
-      (member, question, to) -> to.write(question);
+      (member, request, to) -> to.write(request);
 
   @TempDir static Path dir;
 
   @BeforeAll
-  static void certify() throws IOException {
+  static void issueCertificates() throws IOException {
     for (String ca : List.of("ours", "theirs")) {
       Authority.create(dir.resolve(ca), "test").issue("a", 1, dir.resolve(ca));
     }
@@ -47,7 +47,7 @@ class StreamTest {
     return new DatasetTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
   }
 
-  private static byte[] ask(DatasetStreamServer server, String expected, String ca)
+  private static byte[] sendRequest(DatasetStreamServer server, String expected, String ca)
       throws IOException {
     try (DatasetStreamClient client =
         new DatasetStreamClient(
@@ -64,15 +64,15 @@ class StreamTest {
             ANY,
             tls("ours"),
             any -> true,
-            (member, question, to) -> {
+            (member, request, to) -> {
               to.flush();
               to.write(LONG);
               if (fails.getAndSet(true)) {
                 throw new IOException("send ended with 1");
               }
             })) {
-      assertThat(ask(server, "a", "ours")).isEqualTo(LONG);
-      assertThatThrownBy(() -> ask(server, "a", "ours")).hasMessage("a: send ended with 1");
+      assertThat(sendRequest(server, "a", "ours")).isEqualTo(LONG);
+      assertThatThrownBy(() -> sendRequest(server, "a", "ours")).hasMessage("a: send ended with 1");
     }
   }
 
@@ -81,12 +81,12 @@ class StreamTest {
     AtomicBoolean known = new AtomicBoolean(true);
     try (DatasetStreamServer server =
         new DatasetStreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
-      assertThat(ask(server, "a", "ours")).containsExactly(1);
-      assertThatThrownBy(() -> ask(server, "a", "theirs")).isInstanceOf(IOException.class);
-      assertThatThrownBy(() -> ask(server, "b", "ours"))
+      assertThat(sendRequest(server, "a", "ours")).containsExactly(1);
+      assertThatThrownBy(() -> sendRequest(server, "a", "theirs")).isInstanceOf(IOException.class);
+      assertThatThrownBy(() -> sendRequest(server, "b", "ours"))
           .hasMessageContaining("a different member, a,");
       known.set(false);
-      assertThatThrownBy(() -> ask(server, "a", "ours")).isInstanceOf(IOException.class);
+      assertThatThrownBy(() -> sendRequest(server, "a", "ours")).isInstanceOf(IOException.class);
     }
   }
 

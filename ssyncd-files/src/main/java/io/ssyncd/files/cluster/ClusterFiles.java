@@ -34,7 +34,7 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
   private final List<FileSet> configured;
   private final Function<FileSet, LocalTree> treeFactory;
   private final Path directory;
-  private final FileSetTimings tuning;
+  private final FileSetTimings timings;
   private final FileSetVersionTable table = new FileSetVersionTable(this::onVersionsChanged);
   private final FileSetContentStore contents;
   private final ScheduledExecutorService loop =
@@ -63,11 +63,11 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
       Function<FileSet, LocalTree> treeFactory,
       BlobStore blobs,
       Path directory,
-      FileSetTimings tuning) {
+      FileSetTimings timings) {
     this.configured = List.copyOf(configured);
     this.treeFactory = treeFactory;
     this.directory = directory;
-    this.tuning = tuning;
+    this.timings = timings;
     this.contents = new FileSetContentStore(blobs, table);
   }
 
@@ -84,14 +84,14 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
   @Override
   public void start(ClusterLink link) {
     contents.blobs().throttleWhile(new RecordActivityDetector(link.table(), System::nanoTime));
-    LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, tuning);
+    LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, timings);
     configured.forEach(now::add);
     FileSetCoordinator leader = new FileSetCoordinator(now, loop);
     sets = now;
     readiness = new FileSetReadiness(now);
-    wakeLeaderLoop = leader::wake;
+    wakeLeaderLoop = leader::runNow;
     now.start(leader::scheduleDecision);
-    leader.wake();
+    leader.runNow();
   }
 
   /** Completes immediately, because taking over the VIP must not wait for file sets. */
@@ -103,7 +103,7 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
   @Override
   public Map<String, Readiness> readiness() {
     FileSetReadiness started = readiness;
-    return started == null ? Map.of() : started.bySubject(System.nanoTime());
+    return started == null ? Map.of() : started.readinessByFileSet(System.nanoTime());
   }
 
   @Override

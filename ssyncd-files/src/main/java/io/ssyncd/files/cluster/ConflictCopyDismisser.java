@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 final class ConflictCopyDismisser {
   private ConflictCopyDismisser() {}
 
-  static CompletableFuture<List<Dismissal>> run(LocalFileSets sets, String set) {
+  static CompletableFuture<List<Dismissal>> dismissOnAllMembers(LocalFileSets sets, String set) {
     if (!sets.peers().setNames().contains(set)) {
       throw new IllegalArgumentException("no member has a file set named " + set);
     }
@@ -27,7 +27,7 @@ final class ConflictCopyDismisser {
 
   private static CompletableFuture<List<Dismissal>> dismissAll(LocalFileSets sets, String set) {
     List<CompletableFuture<Dismissal>> results =
-        sets.shared().link().members().stream()
+        sets.context().link().members().stream()
             .filter(member -> reportedCopyCount(sets, member, set) > 0)
             .map(member -> dismiss(sets, member, set))
             .toList();
@@ -36,18 +36,18 @@ final class ConflictCopyDismisser {
   }
 
   private static int reportedCopyCount(LocalFileSets sets, ClusterLink.Member member, String set) {
-    FileSetMemberState state = sets.peers().state(member, set);
+    FileSetMemberState state = sets.peers().stateOf(member, set);
     return state == null ? 0 : state.displaced().count();
   }
 
   private static CompletableFuture<Dismissal> dismiss(
       LocalFileSets sets, ClusterLink.Member member, String set) {
     int reported = reportedCopyCount(sets, member, set);
-    Bytes request = FileSetPeerRequest.dismiss(set).encode();
+    Bytes request = FileSetPeerRequest.dismissRequest(set).encode();
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request.toArray())
-            : sets.shared().link().ask(member.name(), request);
+            : sets.context().link().ask(member.name(), request);
     return response
         .thenApply(bytes -> new Dismissal(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
         .exceptionally(

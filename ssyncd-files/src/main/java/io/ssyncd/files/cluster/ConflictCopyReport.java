@@ -40,7 +40,7 @@ record ConflictCopyReport(int count, List<String> newest) {
    * Summarizes the conflict copies of the file set in {@code root}. The list must be ordered oldest
    * first.
    */
-  static ConflictCopyReport of(Path root, List<DisplacedEdit> copies) {
+  static ConflictCopyReport summarize(Path root, List<DisplacedEdit> copies) {
     List<String> lines = new ArrayList<>();
     int bytes = 0;
     for (int at = copies.size() - 1; at >= 0 && lines.size() < MAX_LISTED_COPIES; at--) {

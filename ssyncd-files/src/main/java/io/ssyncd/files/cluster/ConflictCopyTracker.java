@@ -20,7 +20,7 @@ final class ConflictCopyTracker {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyTracker.class);
 
   private final LocalTree tree;
-  private final FileSetContext shared;
+  private final FileSetContext context;
 
   /**
    * The numbers of the successfully rolled-out versions with which every conflict copy in {@link
@@ -32,9 +32,9 @@ final class ConflictCopyTracker {
   private ConflictCopyReport report = ConflictCopyReport.NONE;
   private long retryNanos = System.nanoTime();
 
-  ConflictCopyTracker(LocalTree tree, FileSetContext shared) {
+  ConflictCopyTracker(LocalTree tree, FileSetContext context) {
     this.tree = tree;
-    this.shared = shared;
+    this.context = context;
   }
 
   ConflictCopyReport report() {
@@ -42,7 +42,7 @@ final class ConflictCopyTracker {
   }
 
   /** Reloads the list of conflict copies from disk, without contacting other members. */
-  void load() {
+  void reloadCopies() {
     List<DisplacedEdit> now;
     try {
       now = tree.displacedEdits();
@@ -51,7 +51,7 @@ final class ConflictCopyTracker {
     }
     if (!now.equals(copies)) {
       copies = now;
-      report = ConflictCopyReport.of(tree.set().path(), now);
+      report = ConflictCopyReport.summarize(tree.set().path(), now);
       compared.clear();
       retryNanos = System.nanoTime();
     }
@@ -61,34 +61,37 @@ final class ConflictCopyTracker {
    * Deletes the conflict copies whose content is part of a successfully rolled-out version,
    * including versions that this member never installed.
    */
-  void update() {
-    load();
+  void deletePublishedCopies() {
+    reloadCopies();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
       return;
     }
     long oldestBase = copies.stream().mapToLong(DisplacedEdit::base).min().orElseThrow();
     List<FileSetVersion> proven =
-        shared.table().historyOf(tree.set().name()).all().stream()
+        context.table().historyOf(tree.set().name()).all().stream()
             .filter(
                 each -> each.state() == FileSetVersion.State.PROVEN && each.number() >= oldestBase)
             .toList();
     compared.retainAll(proven.stream().map(FileSetVersion::number).toList());
     for (FileSetVersion version : proven) {
-      if (compared.contains(version.number()) || compareWith(version)) {
+      if (compared.contains(version.number()) || deleteCopiesContainedIn(version)) {
         compared.add(version.number());
       } else {
-        retryNanos = System.nanoTime() + shared.tuning().stateRefreshInterval().toNanos();
+        retryNanos = System.nanoTime() + context.timings().stateRefreshInterval().toNanos();
       }
     }
-    load();
+    reloadCopies();
   }
 
-  private boolean compareWith(FileSetVersion version) {
+  private boolean deleteCopiesContainedIn(FileSetVersion version) {
     String name = tree.set().name();
     try {
       Manifest manifest =
-          shared.fetch().fetchManifest(name, version.manifest(), version.author()).manifest();
-      return tree.releaseCopiesIn(version.number(), manifest);
+          context
+              .blobFetcher()
+              .fetchManifest(name, version.manifest(), version.author())
+              .manifest();
+      return tree.deleteConflictCopiesContainedIn(version.number(), manifest);
     } catch (IOException e) {
       log.debug(
           "File set {}: cannot compare the conflict copies with version {}.",
@@ -102,12 +105,12 @@ final class ConflictCopyTracker {
   /** Stops reporting all conflict copies, and returns how many there were. */
   int dismiss() throws IOException {
     List<DisplacedEdit> dismissed = tree.displacedEdits();
-    tree.dismiss();
+    tree.dismissConflictCopies();
     log.info(
         "File set {}: an operator dismissed {} conflict copies.",
         tree.set().name(),
         dismissed.size());
-    load();
+    reloadCopies();
     return dismissed.size();
   }
 }

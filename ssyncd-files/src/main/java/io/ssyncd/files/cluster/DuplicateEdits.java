@@ -18,7 +18,7 @@ final class DuplicateEdits {
    */
   @FunctionalInterface
   interface Detector {
-    boolean finds(Manifest held, Manifest local, Manifest incoming);
+    boolean hasDuplicate(Manifest installed, Manifest local, Manifest incoming);
   }
 
   private DuplicateEdits() {}
@@ -27,29 +27,29 @@ final class DuplicateEdits {
    * Returns whether the local directory already contains at least one of the file changes between
    * the {@code base} and {@code incoming} versions.
    */
-  static boolean madeBeforeSwitch(Manifest base, Manifest local, Manifest incoming) {
+  static boolean wasMadeBeforeInstall(Manifest base, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> before = base.byPath();
     Map<String, TreeEntry> here = local.byPath();
     return incoming.entries().stream()
         .filter(entry -> entry.type() != TreeEntry.Type.DIRECTORY)
-        .filter(entry -> !ThreeWayMerge.sameContent(entry, before.get(entry.path())))
-        .anyMatch(entry -> ThreeWayMerge.sameContent(entry, here.get(entry.path())));
+        .filter(entry -> !ThreeWayMerge.hasSameContent(entry, before.get(entry.path())))
+        .anyMatch(entry -> ThreeWayMerge.hasSameContent(entry, here.get(entry.path())));
   }
 
   /**
    * Returns whether a user rewrote a file with the content that the outgoing version gave it, and
    * the incoming version lacks that content. Only the modification time shows such a write.
    */
-  static boolean madeAfterSwitch(Manifest outgoing, Manifest local, Manifest incoming) {
+  static boolean wasMadeAfterInstall(Manifest outgoing, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();
     Map<String, TreeEntry> after = incoming.byPath();
     for (TreeEntry entry : outgoing.entries()) {
       TreeEntry found = here.get(entry.path());
       if (entry.type() == TreeEntry.Type.FILE
           && found != null
-          && ThreeWayMerge.sameContent(entry, found)
+          && ThreeWayMerge.hasSameContent(entry, found)
           && found.modifiedMs() != entry.modifiedMs()
-          && !ThreeWayMerge.sameContent(entry, after.get(entry.path()))) {
+          && !ThreeWayMerge.hasSameContent(entry, after.get(entry.path()))) {
         return true;
       }
     }

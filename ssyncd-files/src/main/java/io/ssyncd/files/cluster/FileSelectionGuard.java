@@ -23,24 +23,27 @@ final class FileSelectionGuard {
   private final FileSetSettingsDigest own;
   private final ClusterLink link;
   private final FileSetPeerStates peers;
-  private final FileSetStateFile memory;
+  private final FileSetStateFile stateFile;
 
   FileSelectionGuard(
-      FileSet set, ClusterLink link, FileSetPeerStates peers, FileSetStateFile memory) {
+      FileSet set, ClusterLink link, FileSetPeerStates peers, FileSetStateFile stateFile) {
     this.set = set;
     this.own = FileSetSettingsDigest.of(set);
     this.link = link;
     this.peers = peers;
-    this.memory = memory;
+    this.stateFile = stateFile;
   }
 
   private List<ClusterLink.Member> otherMembers() {
-    return FileSetPeerStates.members(link, set).stream().filter(member -> !member.self()).toList();
+    return FileSetPeerStates.membersHoldingSet(link, set).stream()
+        .filter(member -> !member.self())
+        .toList();
   }
 
   private boolean hasDifferentSelection(ClusterLink.Member member) {
-    FileSetMemberState memberState = peers.state(member, set.name());
-    return memberState != null && memberState.setup().selectionHash() != own.selectionHash();
+    FileSetMemberState memberState = peers.stateOf(member, set.name());
+    return memberState != null
+        && memberState.settingsDigest().selectionHash() != own.selectionHash();
   }
 
   /**
@@ -51,17 +54,17 @@ final class FileSelectionGuard {
     if (set.only().isEmpty()) {
       return;
     }
-    Set<String> before = memory.agreedMembers(own.selectionHash());
+    Set<String> before = stateFile.membersWithSameSelection(own.selectionHash());
     Set<String> agreed = new TreeSet<>();
     for (ClusterLink.Member member : otherMembers()) {
       if (peers.hasReported(member)
-          ? peers.state(member, set.name()) != null && !hasDifferentSelection(member)
+          ? peers.stateOf(member, set.name()) != null && !hasDifferentSelection(member)
           : before.contains(member.name())) {
         agreed.add(member.name());
       }
     }
     try {
-      memory.saveAgreedMembers(own.selectionHash(), agreed);
+      stateFile.saveMembersWithSameSelection(own.selectionHash(), agreed);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -85,7 +88,7 @@ final class FileSelectionGuard {
       return "";
     }
     recordMatchingMembers();
-    Set<String> agreed = memory.agreedMembers(own.selectionHash());
+    Set<String> agreed = stateFile.membersWithSameSelection(own.selectionHash());
     List<String> unknown =
         otherMembers().stream()
             .map(ClusterLink.Member::name)

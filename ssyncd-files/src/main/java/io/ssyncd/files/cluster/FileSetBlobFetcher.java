@@ -116,7 +116,8 @@ final class FileSetBlobFetcher {
   private int fetchSmallBlobs(
       String member, String set, Hash manifest, List<Hash> missing, BlobStore.Batch batch)
       throws IOException {
-    byte[] response = sendRequest(member, FileSetPeerRequest.completeBlobs(set, manifest, missing));
+    byte[] response =
+        sendRequest(member, FileSetPeerRequest.completeBlobsRequest(set, manifest, missing));
     counters.add("fetched_bytes", response.length);
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(response));
     int fetched = 0;
@@ -171,7 +172,7 @@ final class FileSetBlobFetcher {
      */
     private boolean fill() throws IOException {
       while (at == chunk.length && !last) {
-        chunk = sendRequest(member, FileSetPeerRequest.chunk(set, manifest, hash, offset));
+        chunk = sendRequest(member, FileSetPeerRequest.chunkRequest(set, manifest, hash, offset));
         at = 0;
         offset += chunk.length;
         last = chunk.length < FileSetPeerRequest.CHUNK_BYTES;

@@ -78,7 +78,7 @@ final class FileSetContentStore {
       throw new IOException("the file list " + manifest + " is not stored on this member");
     }
     Manifest read = ManifestCodec.decode(blobs.read(manifest, 0, (int) size));
-    return remember(manifest, read);
+    return cacheManifest(manifest, read);
   }
 
   /** Returns whether the manifest and all of its file contents are stored on this host. */
@@ -86,9 +86,9 @@ final class FileSetContentStore {
     return blobs.has(manifest) && blobs.findMissing(load(manifest).contents()).isEmpty();
   }
 
-  private LoadedManifest remember(Hash manifest, Manifest read) {
+  private LoadedManifest cacheManifest(Hash manifest, Manifest read) {
     LoadedManifest named =
-        new LoadedManifest(read, ManifestCodec.digest(read), read.contentHashes());
+        new LoadedManifest(read, ManifestCodec.digestIgnoringTimes(read), read.contentHashes());
     synchronized (loaded) {
       loaded.put(manifest, named);
     }
@@ -113,7 +113,7 @@ final class FileSetContentStore {
           if (!blobs.has(hash)) {
             blobs.put(hash, new ByteArrayInputStream(bytes));
           }
-          LoadedManifest unused = remember(hash, manifest);
+          LoadedManifest unused = cacheManifest(hash, manifest);
           pin(set, use, hash);
           return hash;
         });
@@ -133,11 +133,11 @@ final class FileSetContentStore {
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
-  <T, E extends Exception> T withoutGarbageCollection(StoreOperation<T, E> what)
+  <T, E extends Exception> T withoutGarbageCollection(StoreOperation<T, E> operation)
       throws IOException, E {
     gcLock.readLock().lock();
     try {
-      return what.run();
+      return operation.run();
     } finally {
       gcLock.readLock().unlock();
     }
@@ -163,10 +163,11 @@ final class FileSetContentStore {
    * have filled another member's disk.
    */
   Set<Hash> manifestsRetainedBy(String member) {
-    return manifests(each -> each.state() != State.DROPPED || each.author().equals(member));
+    return manifestsOfVersions(
+        each -> each.state() != State.DROPPED || each.author().equals(member));
   }
 
-  private Set<Hash> manifests(Predicate<FileSetVersion> which) {
+  private Set<Hash> manifestsOfVersions(Predicate<FileSetVersion> which) {
     Set<Hash> manifests = new HashSet<>();
     for (FileSetVersionHistory versions : table.all().values()) {
       versions.all().stream().filter(which).map(FileSetVersion::manifest).forEach(manifests::add);
@@ -192,7 +193,7 @@ final class FileSetContentStore {
           named.addAll(load(manifest).contents);
         }
       }
-      named.addAll(manifests(each -> true));
+      named.addAll(manifestsOfVersions(each -> true));
       blobs.retainOnly(named);
       return true;
     } finally {

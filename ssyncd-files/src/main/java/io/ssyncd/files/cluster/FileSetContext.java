@@ -22,9 +22,9 @@ record FileSetContext(
     String self,
     FileSetVersionTable table,
     FileSetContentStore contents,
-    FileSetBlobFetcher fetch,
+    FileSetBlobFetcher blobFetcher,
     FileSetCounters counters,
-    FileSetTimings tuning) {
+    FileSetTimings timings) {
   /** The timeout for requests to other members. It exceeds the Raft log's own request timeout. */
   private static final int TIMEOUT_SECONDS = 15;
 
@@ -73,7 +73,7 @@ record FileSetContext(
   /** Returns the error message for a failure, after unwrapping the exceptions that futures add. */
   static String errorMessage(@Nullable Throwable error) {
     Throwable cause = unwrapCause(error);
-    return cause.getMessage() == null ? cause.toString() : ErrorText.of(cause);
+    return cause.getMessage() == null ? cause.toString() : ErrorText.describe(cause);
   }
 
   /**

@@ -48,22 +48,22 @@ final class FileSetCoordinator {
   private static final Logger log = LoggerFactory.getLogger(FileSetCoordinator.class);
 
   private final LocalFileSets sets;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final ScheduledExecutorService loop;
-  private final Map<String, FileSetRolloutPlanner> steps = new HashMap<>();
+  private final Map<String, FileSetRolloutPlanner> rolloutPlanners = new HashMap<>();
   private final Set<String> proposing = new HashSet<>();
   private final AtomicBoolean runScheduled = new AtomicBoolean();
-  private long tickedNanos = System.nanoTime();
-  private long openNanos = tickedNanos;
-  private long lastGcCheckNanos = tickedNanos;
-  private long lastGcNanos = tickedNanos - FULL_GC_INTERVAL.toNanos();
+  private long lastRunNanos = System.nanoTime();
+  private long lastRolloutActivityNanos = lastRunNanos;
+  private long lastGcCheckNanos = lastRunNanos;
+  private long lastGcNanos = lastRunNanos - FULL_GC_INTERVAL.toNanos();
   private Set<Hash> retainedManifests = Set.of();
   private Future<?> next = CompletableFuture.completedFuture(null);
 
   /** Creates the coordinator, which runs its tasks on {@code loop}. */
   FileSetCoordinator(LocalFileSets sets, ScheduledExecutorService loop) {
     this.sets = sets;
-    this.shared = sets.shared();
+    this.context = sets.context();
     this.loop = loop;
   }
 
@@ -71,9 +71,9 @@ final class FileSetCoordinator {
    * Starts the loop, or runs it immediately after a version has changed. Never blocks, and may be
    * called from any thread.
    */
-  void wake() {
+  void runNow() {
     if (!runScheduled.getAndSet(true)) {
-      run(this::runAndReschedule);
+      executeOnLoop(this::runAndReschedule);
     }
   }
 
@@ -81,18 +81,18 @@ final class FileSetCoordinator {
    * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
    */
   void scheduleDecision() {
-    run(this::decide);
+    executeOnLoop(this::advanceRollout);
   }
 
   private void runAndReschedule() {
     runScheduled.set(false);
     next.cancel(false);
-    runLoggingErrors(this::tick);
+    runLoggingErrors(this::runPeriodicWork);
     if (isRolloutInProgress()) {
-      openNanos = System.nanoTime();
+      lastRolloutActivityNanos = System.nanoTime();
     }
-    boolean busy = System.nanoTime() - openNanos < FAST_POLL_LINGER.toNanos();
-    Duration pause = busy ? shared.tuning().tick() : shared.tuning().pollInterval();
+    boolean busy = System.nanoTime() - lastRolloutActivityNanos < FAST_POLL_LINGER.toNanos();
+    Duration pause = busy ? context.timings().tick() : context.timings().pollInterval();
     try {
       next = loop.schedule(this::runAndReschedule, pause.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
@@ -101,11 +101,11 @@ final class FileSetCoordinator {
   }
 
   private boolean isRolloutInProgress() {
-    return shared.table().all().values().stream()
+    return context.table().all().values().stream()
         .anyMatch(versions -> versions.inProgress() != null);
   }
 
-  private void run(Runnable task) {
+  private void executeOnLoop(Runnable task) {
     try {
       loop.execute(() -> runLoggingErrors(task));
     } catch (RejectedExecutionException e) {
@@ -121,54 +121,55 @@ final class FileSetCoordinator {
     }
   }
 
-  private void tick() {
+  private void runPeriodicWork() {
     long now = System.nanoTime();
-    boolean leads = shared.link().leads();
+    boolean leads = context.link().leads();
     if (!leads) {
-      steps.clear();
+      rolloutPlanners.clear();
     }
-    if (!leads || now - tickedNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
+    if (!leads || now - lastRunNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
       sets.peers().resetAbsenceTimer();
     }
-    tickedNanos = now;
+    lastRunNanos = now;
     sets.peers().poll(leads && isRolloutInProgress());
-    decide();
+    advanceRollout();
     if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
       lastGcCheckNanos = now;
       collectGarbageIfDue();
     }
   }
 
-  private void decide() {
-    if (shared.link().leads()) {
-      shared.table().all().forEach(this::decide);
+  private void advanceRollout() {
+    if (context.link().leads()) {
+      context.table().all().forEach(this::advanceRollout);
     }
   }
 
-  private void decide(String name, FileSetVersionHistory versions) {
+  private void advanceRollout(String name, FileSetVersionHistory versions) {
     FileSetWorker own = sets.find(name);
     @Nullable FileSet set = own == null ? null : own.tree().set();
     FileSetLogEntry step =
         proposing.contains(name)
             ? null
-            : steps
+            : rolloutPlanners
                 .computeIfAbsent(
                     name,
                     unused ->
                         new FileSetRolloutPlanner(
                             name,
-                            shared.tuning(),
-                            sets.peers()::state,
+                            context.timings(),
+                            sets.peers()::stateOf,
                             (member, version) -> requestReload(member, name, version)))
-                .nextStep(versions, sets.peers().presentMembers(name, set), System.nanoTime());
+                .nextStep(versions, sets.peers().membersToAwait(name, set), System.nanoTime());
     if (step != null) {
       log.info("{}", step);
       proposing.add(name);
       var unused =
-          shared
+          context
               .link()
               .propose(step.encode())
-              .whenComplete((committed, error) -> run(() -> onProposalComplete(name, error)));
+              .whenComplete(
+                  (committed, error) -> executeOnLoop(() -> onProposalComplete(name, error)));
     }
   }
 
@@ -191,9 +192,9 @@ final class FileSetCoordinator {
     FileSetWorker own = sets.find(name);
     if (!member.self()) {
       var unused =
-          shared
+          context
               .link()
-              .ask(member.name(), FileSetPeerRequest.reload(name, version).encode())
+              .ask(member.name(), FileSetPeerRequest.reloadRequest(name, version).encode())
               .exceptionally(
                   error -> {
                     log.debug(
@@ -204,7 +205,7 @@ final class FileSetCoordinator {
                     return new byte[0];
                   });
     } else if (own != null) {
-      own.reload(version);
+      own.requestReload(version);
     }
   }
 
@@ -213,14 +214,14 @@ final class FileSetCoordinator {
    * barrier first ensures that the version table is up to date (Raft paper, section 8).
    */
   private void collectGarbageIfDue() {
-    Set<Hash> now = shared.contents().manifestsRetainedBy(shared.self());
+    Set<Hash> now = context.contents().manifestsRetainedBy(context.self());
     boolean sweeps = System.nanoTime() - lastGcNanos >= FULL_GC_INTERVAL.toNanos();
     if (now.containsAll(retainedManifests) && !sweeps) {
       retainedManifests = now;
       return;
     }
     var unused =
-        shared
+        context
             .link()
             .barrier()
             .thenAcceptAsync(index -> collectGarbage(now), sets.diskExecutor())
@@ -238,8 +239,8 @@ final class FileSetCoordinator {
 
   private void collectGarbage(Set<Hash> now) {
     try {
-      if (shared.contents().collectGarbage(shared.self())) {
-        run(() -> recordGarbageCollection(now));
+      if (context.contents().collectGarbage(context.self())) {
+        executeOnLoop(() -> recordGarbageCollection(now));
       }
     } catch (IOException e) {
       log.warn(

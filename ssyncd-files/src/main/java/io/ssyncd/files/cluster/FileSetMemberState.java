@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param lastScanMs the time of that scan by the member's clock; 0 for never
  * @param prepared the progress of the newest version that the member had to stage and check
  * @param reloaded the progress of the newest version that the member's service had to reload
- * @param setup the member's settings for the file set
+ * @param settingsDigest the member's settings for the file set
  * @param problem why the member differs from the cluster; empty if there is no problem
  * @param displaced the conflict copies that are neither in a version nor dismissed
  * @param withheld a description of the files that the member does not replicate; empty if there are
@@ -46,7 +46,7 @@ record FileSetMemberState(
     long lastScanMs,
     FileSetStepProgress prepared,
     FileSetStepProgress reloaded,
-    FileSetSettingsDigest setup,
+    FileSetSettingsDigest settingsDigest,
     String problem,
     ConflictCopyReport displaced,
     String withheld) {
@@ -80,7 +80,7 @@ record FileSetMemberState(
         lastScanMs,
         prepared,
         reloaded,
-        setup,
+        settingsDigest,
         problem,
         report,
         withheldFiles);
@@ -128,7 +128,7 @@ record FileSetMemberState(
     out.writeLong(lastScanMs);
     prepared.write(out);
     reloaded.write(out);
-    setup.write(out);
+    settingsDigest.write(out);
     out.writeUTF(problem);
   }
 

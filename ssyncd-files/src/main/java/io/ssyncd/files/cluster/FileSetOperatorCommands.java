@@ -47,8 +47,8 @@ abstract class FileSetOperatorCommands implements FileSets {
     return now;
   }
 
-  private FileSetContext shared() {
-    return requireStarted().shared();
+  private FileSetContext context() {
+    return requireStarted().context();
   }
 
   private FileSetWorker requireSet(String set) {
@@ -65,16 +65,16 @@ abstract class FileSetOperatorCommands implements FileSets {
     return now == null ? List.of() : now.all().values().stream().map(this::status).toList();
   }
 
-  private FileSetStatus status(FileSetWorker local) {
-    FileSet set = local.tree().set();
-    FileSetVersionHistory versions = shared().table().historyOf(set.name());
+  private FileSetStatus status(FileSetWorker worker) {
+    FileSet set = worker.tree().set();
+    FileSetVersionHistory versions = context().table().historyOf(set.name());
     long current = versions.currentNumber();
     List<FileSetStatus.MemberCopyStatus> members =
-        FileSetPeerStates.members(shared().link(), set).stream()
+        FileSetPeerStates.membersHoldingSet(context().link(), set).stream()
             .map(
                 member ->
                     memberStatus(
-                        member, requireStarted().peers().state(member, set.name()), current))
+                        member, requireStarted().peers().stateOf(member, set.name()), current))
             .toList();
     return new FileSetStatus(set, versions.current(), versions.inProgress(), members);
   }
@@ -109,16 +109,16 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public CompletableFuture<FileSetStatus> verify(String set) {
-    FileSetWorker local = requireSet(set);
-    return new FileSetRescan(requireStarted(), local)
-        .rescan(FileSetPeerStates.members(shared().link(), local.tree().set()))
-        .thenApply(done -> status(local));
+    FileSetWorker worker = requireSet(set);
+    return new FileSetRescan(requireStarted(), worker)
+        .rescan(FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()))
+        .thenApply(done -> status(worker));
   }
 
   @Override
   public List<FileSetVersion> history(String set) {
     List<FileSetVersion> all =
-        new ArrayList<>(shared().table().historyOf(requireSet(set).name()).all());
+        new ArrayList<>(context().table().historyOf(requireSet(set).name()).all());
     Collections.reverse(all);
     return Collections.unmodifiableList(all);
   }
@@ -133,16 +133,16 @@ abstract class FileSetOperatorCommands implements FileSets {
               + " characters, but the limit is "
               + FileSetLogEntry.MAX_TEXT_LENGTH);
     }
-    FileSetWorker local = requireSet(set);
+    FileSetWorker worker = requireSet(set);
     String why =
         dryRun ? FileSetLogEntry.truncate(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
     CompletableFuture<FileSetVersion> done =
         submitPublication(
-            local, result -> local.publishing().publish(from, why, dryRun, force, result));
+            worker, result -> worker.publisher().publish(from, why, dryRun, force, result));
     return from.isPresent()
         ? done
         : done.thenCompose(
-            version -> failIfIncomplete(version, local.tree().omittedPaths(), dryRun));
+            version -> failIfIncomplete(version, worker.tree().omittedPaths(), dryRun));
   }
 
   /**
@@ -166,19 +166,19 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public CompletableFuture<FileSetVersion> restore(String set, long version) {
-    FileSetWorker local = requireSet(set);
-    return submitPublication(local, done -> local.publishing().restore(version, done));
+    FileSetWorker worker = requireSet(set);
+    return submitPublication(worker, done -> worker.publisher().restore(version, done));
   }
 
   @Override
   public CompletableFuture<FileSetVersion> restoreLastKnown(String set) {
-    FileSetWorker local = requireSet(set);
-    return callOnSetThread(local, local::restoreLastKnown);
+    FileSetWorker worker = requireSet(set);
+    return callOnSetThread(worker, worker::restoreLastKnown);
   }
 
   @Override
   public CompletableFuture<List<Dismissal>> dismiss(String set) {
-    return ConflictCopyDismisser.run(requireStarted(), set);
+    return ConflictCopyDismisser.dismissOnAllMembers(requireStarted(), set);
   }
 
   @Override
@@ -201,20 +201,21 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   private CompletableFuture<FileSetVersion> submitPublication(
-      FileSetWorker local, Consumer<CompletableFuture<FileSetVersion>> what) {
+      FileSetWorker worker, Consumer<CompletableFuture<FileSetVersion>> operation) {
     CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
-    submitOrFail(local, done, () -> what.accept(done));
+    submitOrFail(worker, done, () -> operation.accept(done));
     return done;
   }
 
-  private static <T> CompletableFuture<T> callOnSetThread(FileSetWorker local, Callable<T> what) {
+  private static <T> CompletableFuture<T> callOnSetThread(
+      FileSetWorker worker, Callable<T> operation) {
     CompletableFuture<T> done = new CompletableFuture<>();
     submitOrFail(
-        local,
+        worker,
         done,
         () -> {
           try {
-            done.complete(what.call());
+            done.complete(operation.call());
           } catch (Exception e) {
             done.completeExceptionally(e);
           }
@@ -222,8 +223,8 @@ abstract class FileSetOperatorCommands implements FileSets {
     return done;
   }
 
-  private static void submitOrFail(FileSetWorker local, CompletableFuture<?> done, Runnable task) {
-    if (!local.trySubmit(task)) {
+  private static void submitOrFail(FileSetWorker worker, CompletableFuture<?> done, Runnable task) {
+    if (!worker.trySubmit(task)) {
       done.completeExceptionally(
           new RefusedException(
               RefusedException.Reason.BUSY,
@@ -233,51 +234,58 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public CompletableFuture<Manifest> manifest(String set, String of) {
-    FileSetWorker local = requireSet(set);
+    FileSetWorker worker = requireSet(set);
     if (of.isEmpty()) {
-      return callOnSetThread(local, () -> local.tree().read());
+      return callOnSetThread(worker, () -> worker.tree().read());
     }
     Optional<ClusterLink.Member> member =
-        FileSetPeerStates.members(shared().link(), local.tree().set()).stream()
+        FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()).stream()
             .filter(each -> each.name().equals(of))
             .findFirst();
     if (member.isPresent()) {
-      return new FileSetRescan(requireStarted(), local)
+      return new FileSetRescan(requireStarted(), worker)
           .rescan(List.of(member.get()))
-          .thenCompose(done -> callOnSetThread(local, () -> read(set, member.get())));
+          .thenCompose(
+              done -> callOnSetThread(worker, () -> fetchMemberManifest(set, member.get())));
     }
     FileSetVersion version =
-        of.matches("[0-9]{1,18}") ? shared().table().historyOf(set).find(Long.parseLong(of)) : null;
+        of.matches("[0-9]{1,18}")
+            ? context().table().historyOf(set).find(Long.parseLong(of))
+            : null;
     if (version == null) {
       throw new IllegalArgumentException(
           of + " is neither a version nor a member of file set " + set);
     }
     return callOnSetThread(
-        local,
-        () -> shared().fetch().fetchManifest(set, version.manifest(), version.author()).manifest());
+        worker,
+        () ->
+            context()
+                .blobFetcher()
+                .fetchManifest(set, version.manifest(), version.author())
+                .manifest());
   }
 
-  private Manifest read(String set, ClusterLink.Member member) throws IOException {
-    FileSetMemberState state = requireStarted().peers().state(member, set);
+  private Manifest fetchMemberManifest(String set, ClusterLink.Member member) throws IOException {
+    FileSetMemberState state = requireStarted().peers().stateOf(member, set);
     if (state == null || state.read() == null) {
       String why = state == null ? "" : state.problem();
       throw new IOException(
           member.name() + ": " + (why.isEmpty() ? "the member is unreachable" : why));
     }
-    return shared().fetch().fetchManifest(set, state.read(), member.name()).manifest();
+    return context().blobFetcher().fetchManifest(set, state.read(), member.name()).manifest();
   }
 
   @Override
   public byte[] read(String set, Hash hash, int maxBytes) throws IOException {
-    FileSetWorker local = requireSet(set);
+    FileSetWorker worker = requireSet(set);
     for (FileSetVersion version : history(set)) {
       Hash manifest = version.manifest();
-      if (shared().contents().blobs().has(manifest)
-          && shared().contents().belongsToSet(set, manifest, List.of(hash))) {
-        shared()
-            .fetch()
-            .fetchBlobs(local.name(), manifest, List.of(hash), version.author(), left -> {});
-        return shared().contents().blobs().read(hash, 0, maxBytes);
+      if (context().contents().blobs().has(manifest)
+          && context().contents().belongsToSet(set, manifest, List.of(hash))) {
+        context()
+            .blobFetcher()
+            .fetchBlobs(worker.name(), manifest, List.of(hash), version.author(), left -> {});
+        return context().contents().blobs().read(hash, 0, maxBytes);
       }
     }
     throw new IOException("no version of file set " + set + " contains a file with hash " + hash);
@@ -290,7 +298,7 @@ abstract class FileSetOperatorCommands implements FileSets {
       return List.of();
     }
     List<Warning> all = new ArrayList<>();
-    now.all().values().forEach(set -> all.addAll(FileSetWarnings.of(now, set)));
+    now.all().values().forEach(set -> all.addAll(FileSetWarnings.collect(now, set)));
     now.peers()
         .setNames()
         .forEach(set -> all.addAll(FileSetWarnings.clusterWideWarnings(now, set)));
@@ -303,7 +311,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     if (now == null) {
       return Collections.emptySortedMap();
     }
-    SortedMap<String, Long> all = new TreeMap<>(now.shared().counters().snapshot());
+    SortedMap<String, Long> all = new TreeMap<>(now.context().counters().snapshot());
     long overflows =
         now.all().values().stream().mapToLong(set -> set.tree().watchOverflowCount()).sum();
     all.put("overflows", overflows);

@@ -61,30 +61,30 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
     DISMISS
   }
 
-  static FileSetPeerRequest states() {
+  static FileSetPeerRequest statesRequest() {
     return new FileSetPeerRequest(Kind.STATES, "", 0, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest chunk(String set, Hash manifest, Hash hash, long offset) {
+  static FileSetPeerRequest chunkRequest(String set, Hash manifest, Hash hash, long offset) {
     return new FileSetPeerRequest(Kind.CHUNK, set, offset, manifest, List.of(hash));
   }
 
-  static FileSetPeerRequest reload(String set, long version) {
+  static FileSetPeerRequest reloadRequest(String set, long version) {
     return new FileSetPeerRequest(Kind.RELOAD, set, version, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest verify(String set) {
+  static FileSetPeerRequest rescanRequest(String set) {
     return new FileSetPeerRequest(Kind.VERIFY, set, 0, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest dismiss(String set) {
+  static FileSetPeerRequest dismissRequest(String set) {
     return new FileSetPeerRequest(Kind.DISMISS, set, 0, NO_MANIFEST, List.of());
   }
 
   /**
    * Creates a request for the complete contents of the first {@link #MAX_BLOBS_PER_REQUEST} hashes.
    */
-  static FileSetPeerRequest completeBlobs(String set, Hash manifest, List<Hash> hashes) {
+  static FileSetPeerRequest completeBlobsRequest(String set, Hash manifest, List<Hash> hashes) {
     return new FileSetPeerRequest(
         Kind.WHOLE,
         set,

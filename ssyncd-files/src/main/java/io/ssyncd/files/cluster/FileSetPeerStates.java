@@ -29,7 +29,7 @@ final class FileSetPeerStates {
 
   private final ClusterLink link;
   private final Supplier<SortedMap<String, FileSetMemberState>> localStates;
-  private final FileSetTimings tuning;
+  private final FileSetTimings timings;
   private final Map<String, PeerReport> lastReports = new ConcurrentHashMap<>();
   private final Set<String> pendingRequests = ConcurrentHashMap.newKeySet();
   private volatile Runnable onUpdate = () -> {};
@@ -50,10 +50,10 @@ final class FileSetPeerStates {
   FileSetPeerStates(
       ClusterLink link,
       Supplier<SortedMap<String, FileSetMemberState>> localStates,
-      FileSetTimings tuning) {
+      FileSetTimings timings) {
     this.link = link;
     this.localStates = localStates;
-    this.tuning = tuning;
+    this.timings = timings;
   }
 
   /** Sets the callback that runs whenever a member has responded with its states. */
@@ -78,7 +78,7 @@ final class FileSetPeerStates {
           urgent
               || last == null
               || !last.stateDigest.equals(stateDigest)
-              || hasElapsed(last.atNanos, tuning.stateRefreshInterval());
+              || hasElapsed(last.atNanos, timings.stateRefreshInterval());
       if (due
           && !member.self()
           && !member.witness()
@@ -96,7 +96,8 @@ final class FileSetPeerStates {
 
   private void requestStates(String member, Bytes stateDigest) {
     var unused =
-        fetch(member, stateDigest).whenComplete((done, error) -> pendingRequests.remove(member));
+        fetchStates(member, stateDigest)
+            .whenComplete((done, error) -> pendingRequests.remove(member));
   }
 
   /**
@@ -107,12 +108,12 @@ final class FileSetPeerStates {
     return CompletableFuture.allOf(
         link.members().stream()
             .filter(member -> !member.self() && !member.witness() && member.reachable())
-            .map(member -> fetch(member.name(), Bytes.EMPTY))
+            .map(member -> fetchStates(member.name(), Bytes.EMPTY))
             .toArray(CompletableFuture[]::new));
   }
 
-  private CompletableFuture<Void> fetch(String member, Bytes stateDigest) {
-    return link.ask(member, FileSetPeerRequest.states().encode())
+  private CompletableFuture<Void> fetchStates(String member, Bytes stateDigest) {
+    return link.ask(member, FileSetPeerRequest.statesRequest().encode())
         .thenAccept(response -> handleResponse(member, response, stateDigest))
         .exceptionally(
             error -> {
@@ -124,7 +125,7 @@ final class FileSetPeerStates {
   /** Returns the names of the file sets that any member holds, including this member. */
   SortedSet<String> setNames() {
     SortedSet<String> names = new TreeSet<>();
-    link.members().forEach(member -> names.addAll(states(member).keySet()));
+    link.members().forEach(member -> names.addAll(statesOf(member).keySet()));
     return names;
   }
 
@@ -154,8 +155,8 @@ final class FileSetPeerStates {
    * Returns the state of a file set on a member, or null if the member lacks the file set or has
    * never reported.
    */
-  @Nullable FileSetMemberState state(ClusterLink.Member member, String set) {
-    return states(member).get(set);
+  @Nullable FileSetMemberState stateOf(ClusterLink.Member member, String set) {
+    return statesOf(member).get(set);
   }
 
   /**
@@ -167,7 +168,7 @@ final class FileSetPeerStates {
   }
 
   /** Returns the file set states that a member last reported, by file set name. */
-  SortedMap<String, FileSetMemberState> states(ClusterLink.Member member) {
+  SortedMap<String, FileSetMemberState> statesOf(ClusterLink.Member member) {
     PeerReport last = lastReports.get(member.name());
     return member.self()
         ? localStates.get()
@@ -179,7 +180,7 @@ final class FileSetPeerStates {
    *
    * @param set null if this member lacks the file set; all balancers are then returned
    */
-  static List<ClusterLink.Member> members(ClusterLink link, @Nullable FileSet set) {
+  static List<ClusterLink.Member> membersHoldingSet(ClusterLink link, @Nullable FileSet set) {
     return link.members().stream()
         .filter(member -> !member.witness())
         .filter(
@@ -192,17 +193,17 @@ final class FileSetPeerStates {
    * Returns the members that a new version must wait for. Omits members that have been silent for
    * too long or do not have the file set configured.
    */
-  List<ClusterLink.Member> presentMembers(String name, @Nullable FileSet set) {
-    return members(link, set).stream()
+  List<ClusterLink.Member> membersToAwait(String name, @Nullable FileSet set) {
+    return membersHoldingSet(link, set).stream()
         .filter(member -> member.self() || !isAbsent(member.name()))
-        .filter(member -> !hasReported(member) || state(member, name) != null)
+        .filter(member -> !hasReported(member) || stateOf(member, name) != null)
         .toList();
   }
 
   private boolean isAbsent(String member) {
     PeerReport last = lastReports.get(member);
-    boolean silent = last == null || hasElapsed(last.atNanos, tuning.absenceTimeout());
-    return silent && hasElapsed(sinceNanos, tuning.absenceTimeout());
+    boolean silent = last == null || hasElapsed(last.atNanos, timings.absenceTimeout());
+    return silent && hasElapsed(sinceNanos, timings.absenceTimeout());
   }
 
   private static boolean hasElapsed(long sinceNanos, Duration timeout) {

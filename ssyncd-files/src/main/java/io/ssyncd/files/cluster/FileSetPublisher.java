@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class FileSetPublisher {
   private final LocalTree tree;
   private final String name;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final RecentVersionProposals proposals;
   private final OwnVersionTracker ownVersions;
   private final Executor setExecutor;
@@ -61,14 +61,14 @@ final class FileSetPublisher {
    */
   FileSetPublisher(
       LocalTree tree,
-      FileSetContext shared,
+      FileSetContext context,
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions,
       Supplier<String> publishBlocker,
       Executor setExecutor) {
     this.tree = tree;
     this.name = tree.set().name();
-    this.shared = shared;
+    this.context = context;
     this.proposals = proposals;
     this.ownVersions = ownVersions;
     this.setExecutor = setExecutor;
@@ -88,8 +88,8 @@ final class FileSetPublisher {
     ManifestCollector collector =
         before ->
             from.isPresent()
-                ? tree.collect(from.get(), before, force)
-                : tree.collect(before, force);
+                ? tree.prepareForPublishing(from.get(), before, force)
+                : tree.prepareForPublishing(before, force);
     ProposalSource source =
         from.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
     publish(collector, source, new Options(note, dryRun), done);
@@ -97,7 +97,11 @@ final class FileSetPublisher {
 
   /** Publishes the edits that the last scan of the live directory found. */
   void publishScanned(CompletableFuture<FileSetVersion> done) {
-    publish(tree::collectScanned, ProposalSource.LIVE_DIRECTORY, Options.install(""), done);
+    publish(
+        tree::prepareLastScanForPublishing,
+        ProposalSource.LIVE_DIRECTORY,
+        Options.install(""),
+        done);
   }
 
   private void publish(
@@ -107,29 +111,29 @@ final class FileSetPublisher {
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
     try {
-      FileSetVersionHistory now = versionsIfPublishable(retry, done);
-      if (now == null) {
+      FileSetVersionHistory history = versionsIfPublishable(retry, done);
+      if (history == null) {
         return;
       }
-      FileSetVersion current = now.current();
-      FileSetContentStore contents = shared.contents();
-      FileSetContentStore.LoadedManifest held =
+      FileSetVersion current = history.current();
+      FileSetContentStore contents = context.contents();
+      FileSetContentStore.LoadedManifest currentManifest =
           current == null
               ? null
-              : shared.fetch().fetchManifest(name, current.manifest(), current.author());
-      Manifest before = held == null ? Manifest.EMPTY : held.manifest();
+              : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
+      Manifest before = currentManifest == null ? Manifest.EMPTY : currentManifest.manifest();
       Hash manifest = contents.storeAndPin(name, "published", () -> collector.collect(before));
       if (current != null
-          && held != null
+          && currentManifest != null
           && !options.dryRun()
-          && held.digest().equals(contents.load(manifest).digest())
+          && currentManifest.digest().equals(contents.load(manifest).digest())
           && (source == ProposalSource.LIVE_DIRECTORY
-              || held.digest().equals(ManifestCodec.digest(tree.read())))) {
+              || currentManifest.digest().equals(ManifestCodec.digestIgnoringTimes(tree.read())))) {
         done.complete(current);
       } else {
-        ownVersions.recordProposal(now.newestNumber(), manifest, source);
-        proposals.add(now.newestNumber(), manifest, source);
-        propose(now, manifest, options, retry, done);
+        ownVersions.recordProposal(history.newestNumber(), manifest, source);
+        proposals.add(history.newestNumber(), manifest, source);
+        propose(history, manifest, options, retry, done);
       }
     } catch (RefusedException e) {
       failWithRefusal(e, done);
@@ -145,12 +149,13 @@ final class FileSetPublisher {
   void restore(long number, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> restore(number, done);
     try {
-      FileSetVersionHistory now = versionsIfPublishable(retry, done);
-      if (now == null) {
+      FileSetVersionHistory history = versionsIfPublishable(retry, done);
+      if (history == null) {
         return;
       }
-      FileSetVersion old = number == 0 ? previousProvenVersion(now) : now.find(number);
-      if (old == null) {
+      FileSetVersion restoredVersion =
+          number == 0 ? previousProvenVersion(history) : history.find(number);
+      if (restoredVersion == null) {
         throw new IllegalArgumentException(
             number == 0
                 ? "there is no earlier version to restore"
@@ -159,23 +164,31 @@ final class FileSetPublisher {
                     + " is not in the history. Run ssyncdctl files history to list the versions");
       }
       // Fetch the contents now, because the other members will request them from this member first.
-      shared
+      context
           .contents()
           .withoutGarbageCollection(
               () -> {
                 FileSetContentStore.LoadedManifest named =
-                    shared.fetch().fetchManifest(name, old.manifest(), old.author());
-                shared
-                    .fetch()
-                    .fetchBlobs(name, old.manifest(), named.contents(), old.author(), left -> {});
+                    context
+                        .blobFetcher()
+                        .fetchManifest(name, restoredVersion.manifest(), restoredVersion.author());
+                context
+                    .blobFetcher()
+                    .fetchBlobs(
+                        name,
+                        restoredVersion.manifest(),
+                        named.contents(),
+                        restoredVersion.author(),
+                        left -> {});
                 return named;
               });
-      ownVersions.recordProposal(now.newestNumber(), old.manifest(), ProposalSource.IMPORTED);
-      proposals.add(now.newestNumber(), old.manifest(), ProposalSource.IMPORTED);
+      ownVersions.recordProposal(
+          history.newestNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
+      proposals.add(history.newestNumber(), restoredVersion.manifest(), ProposalSource.IMPORTED);
       propose(
-          now,
-          old.manifest(),
-          Options.install("restored from version " + old.number()),
+          history,
+          restoredVersion.manifest(),
+          Options.install("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (RefusedException e) {
@@ -186,14 +199,14 @@ final class FileSetPublisher {
   }
 
   private void failWithRefusal(RefusedException why, CompletableFuture<FileSetVersion> done) {
-    shared.counters().countRefusal(why.reason());
+    context.counters().countRefusal(why.reason());
     done.completeExceptionally(why);
   }
 
-  private static @Nullable FileSetVersion previousProvenVersion(FileSetVersionHistory now) {
+  private static @Nullable FileSetVersion previousProvenVersion(FileSetVersionHistory history) {
     FileSetVersion before = null;
-    for (FileSetVersion each : now.all()) {
-      if (each.state() == State.PROVEN && each.number() < now.currentNumber()) {
+    for (FileSetVersion each : history.all()) {
+      if (each.state() == State.PROVEN && each.number() < history.currentNumber()) {
         before = each;
       }
     }
@@ -211,8 +224,8 @@ final class FileSetPublisher {
    */
   private @Nullable FileSetVersionHistory versionsIfPublishable(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
-    FileSetVersionHistory now = shared.table().historyOf(name);
-    FileSetVersion open = now.inProgress();
+    FileSetVersionHistory history = context.table().historyOf(name);
+    FileSetVersion open = history.inProgress();
     if (open != null) {
       deferOrReject(open, retry, done);
       return null;
@@ -221,14 +234,14 @@ final class FileSetPublisher {
     if (!why.isEmpty()) {
       throw new RefusedException(Reason.CONFLICT, why);
     }
-    if (now.currentNumber() != 0 && !hasAppliedCurrentVersion(now)) {
+    if (history.currentNumber() != 0 && !hasAppliedCurrentVersion(history)) {
       throw new RefusedException(
           Reason.CONFLICT,
           "this member has not applied the current version ("
-              + now.currentNumber()
+              + history.currentNumber()
               + ") yet, so it cannot publish");
     }
-    return now;
+    return history;
   }
 
   /**
@@ -236,10 +249,10 @@ final class FileSetPublisher {
    * cluster has rolled back. The latter counts because the local rollback may be impossible, for
    * example if an upgraded service rejects its old configuration.
    */
-  private boolean hasAppliedCurrentVersion(FileSetVersionHistory now) {
-    FileSetVersion live = now.find(tree.liveVersion());
-    return now.currentNumber() == tree.liveVersion()
-        || live != null && live.state() == State.BACK && live.base() == now.currentNumber();
+  private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
+    FileSetVersion live = history.find(tree.liveVersion());
+    return history.currentNumber() == tree.liveVersion()
+        || live != null && live.state() == State.BACK && live.base() == history.currentNumber();
   }
 
   /**
@@ -249,7 +262,7 @@ final class FileSetPublisher {
   private void deferOrReject(
       FileSetVersion first, Runnable retry, CompletableFuture<FileSetVersion> done)
       throws RefusedException {
-    if (!first.author().equals(shared.self()) && first.number() != tree.liveVersion()) {
+    if (!first.author().equals(context.self()) && first.number() != tree.liveVersion()) {
       throw new RefusedException(
           Reason.CONFLICT,
           first.author()
@@ -261,7 +274,7 @@ final class FileSetPublisher {
   }
 
   private void propose(
-      FileSetVersionHistory now,
+      FileSetVersionHistory history,
       Hash manifest,
       Options options,
       Runnable retry,
@@ -271,14 +284,14 @@ final class FileSetPublisher {
     FileSetLogEntry.StageVersion step =
         new FileSetLogEntry.StageVersion(
             name,
-            now.newestNumber(),
+            history.newestNumber(),
             manifest,
-            shared.self(),
+            context.self(),
             options.note(),
             tree.set().keep(),
             options.dryRun());
     var unused =
-        shared
+        context
             .link()
             .propose(step.encode())
             .whenComplete(
@@ -296,7 +309,7 @@ final class FileSetPublisher {
       Runnable retry,
       CompletableFuture<FileSetVersion> done) {
     proposalsInFlight--;
-    FileSetVersion next = shared.table().historyOf(name).firstAfter(step.after());
+    FileSetVersion next = context.table().historyOf(name).firstAfter(step.after());
     if (committed == null) {
       done.completeExceptionally(FileSetContext.unwrapCause(error));
     } else if (next == null) {
@@ -321,18 +334,19 @@ final class FileSetPublisher {
    * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
   void completeRequests() {
-    FileSetVersionHistory now = shared.table().historyOf(name);
+    FileSetVersionHistory history = context.table().historyOf(name);
     Map.copyOf(awaited)
-        .forEach((done, pending) -> completeRequests(now.find(pending.number()), pending, done));
-    if (now.inProgress() == null && now.currentNumber() == tree.liveVersion()) {
+        .forEach(
+            (done, pending) -> completeRequests(history.find(pending.number()), pending, done));
+    if (history.inProgress() == null && history.currentNumber() == tree.liveVersion()) {
       List<DeferredRequest> ready = List.copyOf(deferred);
       deferred.clear();
-      ready.forEach(next -> resumeDeferred(next, now.find(next.after())));
+      ready.forEach(next -> resumeDeferred(next, history.find(next.after())));
     }
     if (isIdle()) {
       // Release the files of the last publish request. They are now either part of a version or no
       // longer needed.
-      shared.contents().unpin(name, "published");
+      context.contents().unpin(name, "published");
     }
   }
 
@@ -370,8 +384,10 @@ final class FileSetPublisher {
     } else if (version.state() != State.STAGED && version.state() != State.LIVE) {
       awaited.remove(done);
       if (version.state() == State.PROVEN) {
-        shared.counters().add("published", 1);
-        shared.counters().add("publish_ms", (System.nanoTime() - pending.sinceNanos()) / 1_000_000);
+        context.counters().add("published", 1);
+        context
+            .counters()
+            .add("publish_ms", (System.nanoTime() - pending.sinceNanos()) / 1_000_000);
       }
       done.complete(version);
     }

@@ -38,27 +38,27 @@ final class FileSetReadiness {
    * Returns the readiness of each file set. A difference from the cluster is reported only after
    * {@link Readiness#MAX_DELAY}, because every edit causes a brief difference.
    */
-  synchronized Map<String, Readiness> bySubject(long nowNanos) {
+  synchronized Map<String, Readiness> readinessByFileSet(long nowNanos) {
     Map<String, Readiness> subjects = new TreeMap<>();
-    for (FileSetWorker local : sets.all().values()) {
-      FileSetVersion current = sets.shared().table().historyOf(local.name()).current();
+    for (FileSetWorker worker : sets.all().values()) {
+      FileSetVersion current = sets.context().table().historyOf(worker.name()).current();
       if (current == null) {
         continue;
       }
-      FileSetMemberState state = local.state();
-      Readiness found = evaluate(local, state, current.number());
-      Lag lag = lags.get(local.name());
+      FileSetMemberState state = worker.state();
+      Readiness found = evaluate(worker, state, current.number());
+      Lag lag = lags.get(worker.name());
       if (found.equals(Readiness.READY)) {
-        lags.remove(local.name());
+        lags.remove(worker.name());
       } else if (lag == null
           || lag.version() != state.liveVersion()
           || lag.deliberate() != found.deliberate()) {
-        lags.put(local.name(), new Lag(state.liveVersion(), found.deliberate(), nowNanos));
+        lags.put(worker.name(), new Lag(state.liveVersion(), found.deliberate(), nowNanos));
         found = Readiness.READY;
       } else if (nowNanos - lag.sinceNanos() <= Readiness.MAX_DELAY.toNanos()) {
         found = Readiness.READY;
       }
-      subjects.put("files " + local.name(), found);
+      subjects.put("files " + worker.name(), found);
     }
     for (String name : setsMissingLocally()) {
       subjects.put(
@@ -73,23 +73,24 @@ final class FileSetReadiness {
    * configuration lacks.
    */
   private Set<String> setsMissingLocally() {
-    List<ClusterLink.Member> balancers = FileSetPeerStates.members(sets.shared().link(), null);
+    List<ClusterLink.Member> balancers =
+        FileSetPeerStates.membersHoldingSet(sets.context().link(), null);
     if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
       return Set.of();
     }
     return balancers.stream()
         .filter(member -> !member.self() && member.reachable())
-        .flatMap(member -> sets.peers().states(member).entrySet().stream())
+        .flatMap(member -> sets.peers().statesOf(member).entrySet().stream())
         .filter(set -> sets.find(set.getKey()) == null && set.getValue().liveVersion() != 0)
-        .filter(set -> set.getValue().setup().isForAllBalancers())
+        .filter(set -> set.getValue().settingsDigest().isForAllBalancers())
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }
 
-  static Readiness evaluate(FileSetWorker local, FileSetMemberState state, long current) {
-    if (!local.scanError().isEmpty()) {
+  static Readiness evaluate(FileSetWorker worker, FileSetMemberState state, long current) {
+    if (!worker.scanError().isEmpty()) {
       return Readiness.notReady(
-          local.isDirectoryMissing()
+          worker.isDirectoryMissing()
               ? "the file set's directory is missing"
               : "the files cannot be read, or exceed a file set limit");
     }
@@ -102,7 +103,7 @@ final class FileSetReadiness {
     if (state.reloaded().matches(current, FileSetStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + current);
     }
-    if (local.edits().refusalReason() == RefusedException.Reason.SHRUNK) {
+    if (worker.localEditPublisher().refusalReason() == RefusedException.Reason.SHRUNK) {
       return Readiness.notReady("more than half of the files were deleted on this member");
     }
     return state.matchesVersion() || state.digest() == null

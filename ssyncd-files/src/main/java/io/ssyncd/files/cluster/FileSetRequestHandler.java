@@ -19,13 +19,13 @@ import java.util.concurrent.Executor;
  */
 final class FileSetRequestHandler {
   private final Map<String, FileSetWorker> sets;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final Executor disk;
 
   /** Creates a handler that reads file contents on the {@code disk} executor. */
-  FileSetRequestHandler(Map<String, FileSetWorker> sets, FileSetContext shared, Executor disk) {
+  FileSetRequestHandler(Map<String, FileSetWorker> sets, FileSetContext context, Executor disk) {
     this.sets = sets;
-    this.shared = shared;
+    this.context = context;
     this.disk = disk;
   }
 
@@ -57,7 +57,7 @@ final class FileSetRequestHandler {
           yield response;
         }
         case RELOAD -> {
-          set.reload(request.number());
+          set.requestReload(request.number());
           yield CompletableFuture.completedFuture(new byte[0]);
         }
         case VERIFY -> {
@@ -67,7 +67,7 @@ final class FileSetRequestHandler {
               ByteBuffer.allocate(Long.BYTES).putLong(before).array());
         }
         case DISMISS ->
-            set.dismiss()
+            set.dismissConflictCopies()
                 .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
         case STATES ->
             throw new IllegalStateException(
@@ -98,11 +98,11 @@ final class FileSetRequestHandler {
    */
   private byte[] readContents(String from, FileSet set, FileSetPeerRequest request)
       throws IOException {
-    if (FileSetPeerStates.members(shared.link(), set).stream()
+    if (FileSetPeerStates.membersHoldingSet(context.link(), set).stream()
         .noneMatch(to -> to.name().equals(from))) {
       throw new IOException(from + " is not a member of file set " + set.name());
     }
-    if (!shared.contents().belongsToSet(set.name(), request.manifest(), request.hashes())) {
+    if (!context.contents().belongsToSet(set.name(), request.manifest(), request.hashes())) {
       throw new IOException(
           "no version of file set "
               + set.name()
@@ -111,7 +111,7 @@ final class FileSetRequestHandler {
     }
     return request.kind() == FileSetPeerRequest.Kind.WHOLE
         ? readSmallBlobs(request.hashes())
-        : shared
+        : context
             .contents()
             .blobs()
             .read(request.hashes().get(0), request.number(), FileSetPeerRequest.CHUNK_BYTES);
@@ -121,13 +121,13 @@ final class FileSetRequestHandler {
     ByteBuffer response = ByteBuffer.allocate(FileSetPeerRequest.CHUNK_BYTES);
     for (Hash hash : wanted) {
       int maxBytes = response.remaining() - Short.BYTES;
-      long size = shared.contents().blobs().size(hash);
+      long size = context.contents().blobs().size(hash);
       if (size > maxBytes || size < 0 && response.position() > 0) {
         // Return what was read so far. The requester fetches the rest later, possibly from another
         // member.
         break;
       }
-      byte[] blob = shared.contents().blobs().read(hash, 0, maxBytes);
+      byte[] blob = context.contents().blobs().read(hash, 0, maxBytes);
       response.putShort((short) blob.length).put(blob);
     }
     return Arrays.copyOf(response.array(), response.position());

@@ -13,11 +13,11 @@ final class FileSetRescan {
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   private final LocalFileSets sets;
-  private final FileSetWorker local;
+  private final FileSetWorker worker;
 
-  FileSetRescan(LocalFileSets sets, FileSetWorker local) {
+  FileSetRescan(LocalFileSets sets, FileSetWorker worker) {
     this.sets = sets;
-    this.local = local;
+    this.worker = worker;
   }
 
   /**
@@ -28,7 +28,7 @@ final class FileSetRescan {
     return CompletableFuture.allOf(
         members.stream()
             .filter(ClusterLink.Member::reachable)
-            .filter(member -> sets.peers().state(member, local.name()) != null)
+            .filter(member -> sets.peers().stateOf(member, worker.name()) != null)
             .map(
                 member ->
                     requestRescan(member)
@@ -43,19 +43,19 @@ final class FileSetRescan {
    * Starts a rescan on a member, and returns the start time in milliseconds by that member's clock.
    */
   private CompletableFuture<Long> requestRescan(ClusterLink.Member member) {
-    byte[] request = FileSetPeerRequest.verify(local.name()).encode().toArray();
+    byte[] request = FileSetPeerRequest.rescanRequest(worker.name()).encode().toArray();
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request)
-            : sets.shared()
+            : sets.context()
                 .link()
-                .ask(member.name(), FileSetPeerRequest.verify(local.name()).encode());
+                .ask(member.name(), FileSetPeerRequest.rescanRequest(worker.name()).encode());
     return response.thenApply(bytes -> ByteBuffer.wrap(bytes).getLong());
   }
 
   private CompletableFuture<Void> pollUntilRescanned(
       ClusterLink.Member member, long atMs, long untilNanos) {
-    FileSetMemberState state = sets.peers().state(member, local.name());
+    FileSetMemberState state = sets.peers().stateOf(member, worker.name());
     if (state != null && state.lastScanMs() >= atMs) {
       return CompletableFuture.completedFuture(null);
     }
@@ -68,7 +68,7 @@ final class FileSetRescan {
                   + " s"));
     }
     sets.peers().pollAll();
-    long pause = sets.shared().tuning().tick().toMillis();
+    long pause = sets.context().timings().tick().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))
         .thenCompose(passed -> pollUntilRescanned(member, atMs, untilNanos));

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FileSetRolloutPlanner {
   private final String set;
-  private final FileSetTimings tuning;
+  private final FileSetTimings timings;
   private final BiFunction<ClusterLink.Member, String, @Nullable FileSetMemberState> states;
   private final BiConsumer<ClusterLink.Member, Long> reload;
   private final Map<String, Long> reloadsSince = new HashMap<>();
@@ -37,11 +37,11 @@ final class FileSetRolloutPlanner {
    */
   FileSetRolloutPlanner(
       String set,
-      FileSetTimings tuning,
+      FileSetTimings timings,
       BiFunction<ClusterLink.Member, String, @Nullable FileSetMemberState> states,
       BiConsumer<ClusterLink.Member, Long> reload) {
     this.set = set;
-    this.tuning = tuning;
+    this.timings = timings;
     this.states = states;
     this.reload = reload;
   }
@@ -49,11 +49,11 @@ final class FileSetRolloutPlanner {
   /**
    * Determines the next rollout step.
    *
-   * @param present the members that the rollout waits for
+   * @param awaitedMembers the members that the rollout waits for
    * @return the step to propose to the Raft log, or null if there is none yet
    */
   @Nullable FileSetLogEntry nextStep(
-      FileSetVersionHistory versions, List<ClusterLink.Member> present, long nanos) {
+      FileSetVersionHistory versions, List<ClusterLink.Member> awaitedMembers, long nanos) {
     FileSetVersion open = versions.inProgress();
     if (open == null || seen == null || !open.equals(seen)) {
       seen = open;
@@ -65,15 +65,15 @@ final class FileSetRolloutPlanner {
       return null;
     }
     return open.state() == State.STAGED
-        ? decideStagedVersion(open, versions.dryRun(), present, nanos)
-        : reloadNext(open, present, nanos);
+        ? decideStagedVersion(open, versions.dryRun(), awaitedMembers, nanos)
+        : advanceReloads(open, awaitedMembers, nanos);
   }
 
   private @Nullable FileSetLogEntry decideStagedVersion(
-      FileSetVersion staged, boolean dryRun, List<ClusterLink.Member> present, long nanos) {
+      FileSetVersion staged, boolean dryRun, List<ClusterLink.Member> awaitedMembers, long nanos) {
     int ready = 0;
     List<String> waiting = new ArrayList<>();
-    for (ClusterLink.Member member : present) {
+    for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
       FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.prepared();
       if (progress.matches(staged.number(), FileSetStepProgress.State.REFUSED)) {
@@ -94,12 +94,12 @@ final class FileSetRolloutPlanner {
     if (waiting.isEmpty() && ready > 0) {
       return transition(staged, dryRun ? State.DROPPED : State.LIVE, "");
     }
-    return hasElapsed(sinceNanos, nanos, tuning.prepareTimeout())
+    return hasElapsed(sinceNanos, nanos, timings.prepareTimeout())
         ? transition(
             staged,
             State.DROPPED,
             "the version was not fetched and checked within "
-                + tuning.prepareTimeout().toSeconds()
+                + timings.prepareTimeout().toSeconds()
                 + " s by "
                 + (waiting.isEmpty() ? "any member" : String.join(", ", waiting)))
         : null;
@@ -109,10 +109,10 @@ final class FileSetRolloutPlanner {
    * Makes the members reload their services one at a time. The VIP holder goes last, so that its
    * service never loads a version that failed on another member.
    */
-  private @Nullable FileSetLogEntry reloadNext(
-      FileSetVersion live, List<ClusterLink.Member> present, long nanos) {
+  private @Nullable FileSetLogEntry advanceReloads(
+      FileSetVersion live, List<ClusterLink.Member> awaitedMembers, long nanos) {
     List<ClusterLink.Member> reloadOrder =
-        present.stream()
+        awaitedMembers.stream()
             .sorted(
                 Comparator.comparing(ClusterLink.Member::holdsAddress)
                     .thenComparing(ClusterLink.Member::name))
@@ -130,7 +130,7 @@ final class FileSetRolloutPlanner {
         // time for it.
         if (state != null
                 && state.prepared().matches(live.number(), FileSetStepProgress.State.REFUSED)
-            || hasElapsed(sinceNanos, nanos, tuning.prepareTimeout())) {
+            || hasElapsed(sinceNanos, nanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
@@ -140,13 +140,13 @@ final class FileSetRolloutPlanner {
         continue;
       }
       Long since = reloadsSince.putIfAbsent(member.name(), nanos);
-      if (since != null && hasElapsed(since, nanos, tuning.reloadTimeout())) {
+      if (since != null && hasElapsed(since, nanos, timings.reloadTimeout())) {
         return transition(
             live,
             State.BACK,
             member.name()
                 + " did not reload its service within "
-                + tuning.reloadTimeout().toSeconds()
+                + timings.reloadTimeout().toSeconds()
                 + " s");
       }
       reload.accept(member, live.number());

@@ -123,7 +123,7 @@ final class FileSetStateFile {
       next.setProperty(
           PROPOSALS,
           all.stream()
-              .map(each -> each.after() + " " + each.held() + " " + each.manifest())
+              .map(each -> each.after() + " " + each.installedVersion() + " " + each.manifest())
               .collect(Collectors.joining(" ")));
       write(next);
     }
@@ -133,7 +133,7 @@ final class FileSetStateFile {
    * Returns the members that last reported this hash of the {@code exclude} and {@code only}
    * settings. See {@link FileSelectionGuard}.
    */
-  Set<String> agreedMembers(int selection) {
+  Set<String> membersWithSameSelection(int selection) {
     return properties.stringPropertyNames().stream()
         .filter(
             key ->
@@ -143,7 +143,7 @@ final class FileSetStateFile {
         .collect(Collectors.toSet());
   }
 
-  void saveAgreedMembers(int selection, Set<String> members) throws IOException {
+  void saveMembersWithSameSelection(int selection, Set<String> members) throws IOException {
     Properties next = copy();
     next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
     members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(selection)));

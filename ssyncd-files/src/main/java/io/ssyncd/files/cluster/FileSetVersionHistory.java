@@ -76,7 +76,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
     if (step instanceof FileSetLogEntry.StageVersion stage) {
       FileSetVersion next = firstAfter(stage.after());
       if (next != null) {
-        return isSame(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
+        return isSameProposal(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
       }
       return inProgress() == null && stage.after() == newestNumber()
           ? Outcome.APPLIED
@@ -100,7 +100,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
     return allowed ? Outcome.APPLIED : Outcome.CONFLICT;
   }
 
-  private static boolean isSame(FileSetVersion version, FileSetLogEntry.StageVersion stage) {
+  private static boolean isSameProposal(
+      FileSetVersion version, FileSetLogEntry.StageVersion stage) {
     return version.author().equals(stage.author())
         && version.manifest().equals(stage.manifest())
         && version.note().equals(stage.note());
@@ -126,11 +127,11 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
               State.STAGED,
               null));
       int keeps = Math.max(1, Math.min(stage.keep(), FileSetLogEntry.MAX_KEEP));
-      return new FileSetVersionHistory(next, keeps, stage.dryRun()).pruned();
+      return new FileSetVersionHistory(next, keeps, stage.dryRun()).withoutOldestVersions();
     }
     FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
     next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
-    return new FileSetVersionHistory(next, keep, dryRun).pruned();
+    return new FileSetVersionHistory(next, keep, dryRun).withoutOldestVersions();
   }
 
   private static FileSetVersion withNewState(
@@ -151,13 +152,13 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
    * rolled-out versions are counted separately, so that failed attempts never evict a version that
    * can be restored.
    */
-  private FileSetVersionHistory pruned() {
-    List<FileSetVersion> kept = new ArrayList<>(all);
+  private FileSetVersionHistory withoutOldestVersions() {
+    List<FileSetVersion> retained = new ArrayList<>(all);
     for (boolean proven : new boolean[] {true, false}) {
       List<FileSetVersion> some =
           all.stream().filter(each -> (each.state() == State.PROVEN) == proven).toList();
-      kept.removeAll(some.subList(0, Math.max(0, some.size() - keep)));
+      retained.removeAll(some.subList(0, Math.max(0, some.size() - keep)));
     }
-    return kept.size() == all.size() ? this : new FileSetVersionHistory(kept, keep, dryRun);
+    return retained.size() == all.size() ? this : new FileSetVersionHistory(retained, keep, dryRun);
   }
 }

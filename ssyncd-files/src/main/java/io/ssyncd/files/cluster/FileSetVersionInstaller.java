@@ -25,8 +25,8 @@ final class FileSetVersionInstaller {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetStateFile memory;
-  private final FileSetContext shared;
+  private final FileSetStateFile stateFile;
+  private final FileSetContext context;
   private final FileSetContentStore contents;
   private final RecentVersionProposals proposals;
   private final OwnVersionTracker ownVersions;
@@ -46,23 +46,24 @@ final class FileSetVersionInstaller {
    */
   FileSetVersionInstaller(
       LocalTree tree,
-      FileSetStateFile memory,
-      FileSetContext shared,
+      FileSetStateFile stateFile,
+      FileSetContext context,
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions,
       Runnable reportState) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.memory = memory;
-    this.shared = shared;
-    this.contents = shared.contents();
+    this.stateFile = stateFile;
+    this.context = context;
+    this.contents = context.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.reloadState = new ReloadState(memory);
+    this.reloadState = new ReloadState(stateFile);
     this.installer =
         new VersionInstaller(
-            tree, memory, shared, proposals, ownVersions, reloadState, reportState);
-    this.reloader = new ServiceReloader(tree, memory, shared, installer, reloadState, reportState);
+            tree, stateFile, context, proposals, ownVersions, reloadState, reportState);
+    this.reloader =
+        new ServiceReloader(tree, stateFile, context, installer, reloadState, reportState);
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
@@ -90,7 +91,7 @@ final class FileSetVersionInstaller {
    * @return false if the permission had already been granted
    */
   boolean grantReloadTurn(long version) {
-    return reloadState.permit(version);
+    return reloadState.permitReload(version);
   }
 
   /**
@@ -98,7 +99,7 @@ final class FileSetVersionInstaller {
    * exists.
    */
   private @Nullable FileSetVersion targetVersion() {
-    FileSetVersionHistory now = shared.table().historyOf(name);
+    FileSetVersionHistory now = context.table().historyOf(name);
     FileSetVersion open = now.inProgress();
     return open != null && open.state() == State.STAGED ? open : now.current();
   }
@@ -107,7 +108,7 @@ final class FileSetVersionInstaller {
    * Performs the next pending installation step, if any. After a failure, does nothing until the
    * retry delay has passed.
    */
-  void advance() {
+  void runNextInstallStep() {
     installer.ensureLiveManifest();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
@@ -116,17 +117,17 @@ final class FileSetVersionInstaller {
     }
     try {
       if (wanted != null && needsWork(wanted)) {
-        shared.awaitReadBarrier();
+        context.awaitReadBarrier();
         if (!wanted.equals(targetVersion())) {
           return;
         }
         install(wanted);
       }
       installer.discardStagedUnless(number);
-      ownVersions.processOutcome();
-      FileSetVersion own = shared.table().historyOf(name).find(memory.unprovenVersion());
+      ownVersions.processFinishedProposals();
+      FileSetVersion own = context.table().historyOf(name).find(stateFile.unprovenVersion());
       if (own != null && own.state() == State.PROVEN) {
-        memory.saveUnprovenVersion(0);
+        stateFile.saveUnprovenVersion(0);
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
@@ -136,10 +137,10 @@ final class FileSetVersionInstaller {
       failedVersion = 0;
       lagReason = wanted == null ? describeImpossibleRollback() : "";
     } catch (RefusedException e) {
-      shared.counters().countRefusal(e.reason());
-      recordFailure(number, shared.tuning().refusedRetryDelay(), e);
+      context.counters().countRefusal(e.reason());
+      recordFailure(number, context.timings().refusedRetryDelay(), e);
     } catch (IOException e) {
-      recordFailure(number, shared.tuning().retryDelay(), e);
+      recordFailure(number, context.timings().retryDelay(), e);
     }
   }
 
@@ -156,7 +157,7 @@ final class FileSetVersionInstaller {
    * roll back to; otherwise an empty string.
    */
   private String describeImpossibleRollback() {
-    FileSetVersion live = shared.table().historyOf(name).find(tree.liveVersion());
+    FileSetVersion live = context.table().historyOf(name).find(tree.liveVersion());
     return live == null || live.state() != State.BACK
         ? ""
         : "version "
@@ -179,7 +180,7 @@ final class FileSetVersionInstaller {
   private boolean needsWork(FileSetVersion wanted) {
     return wanted.state() == State.STAGED
         ? !prepareProgress().matches(wanted.number(), FileSetStepProgress.State.READY)
-        : wanted.number() != tree.liveVersion() || reloadState.isDue(wanted);
+        : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
   }
 
   private void install(FileSetVersion wanted) throws IOException, RefusedException {
@@ -190,7 +191,7 @@ final class FileSetVersionInstaller {
       }
       installer.switchOrRefuse(wanted);
     }
-    if (reloadState.isDue(wanted)) {
+    if (reloadState.isReloadDue(wanted)) {
       reloader.reload(wanted);
     }
   }
@@ -219,7 +220,7 @@ final class FileSetVersionInstaller {
    */
   FileSetVersion restoreLastKnown() throws IOException, RefusedException {
     repairStoredContents();
-    List<FileSetVersion> all = new ArrayList<>(shared.table().historyOf(name).all());
+    List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {
       if (each.state() == State.PROVEN && contents.isComplete(each.manifest())) {

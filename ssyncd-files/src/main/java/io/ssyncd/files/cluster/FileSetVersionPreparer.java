@@ -23,7 +23,7 @@ final class FileSetVersionPreparer {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final RecentVersionProposals proposals;
   private final Runnable reportState;
   private final Consumer<FileSetStepProgress> onAcceptedVersionFailed;
@@ -44,13 +44,13 @@ final class FileSetVersionPreparer {
    */
   FileSetVersionPreparer(
       LocalTree tree,
-      FileSetContext shared,
+      FileSetContext context,
       RecentVersionProposals proposals,
       Runnable reportState,
       Consumer<FileSetStepProgress> onAcceptedVersionFailed) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.shared = shared;
+    this.context = context;
     this.proposals = proposals;
     this.reportState = reportState;
     this.onAcceptedVersionFailed = onAcceptedVersionFailed;
@@ -72,10 +72,11 @@ final class FileSetVersionPreparer {
   /**
    * Fetches, stages and checks a version, unless it is already prepared.
    *
-   * @param keepOutgoing stores the live version's contents that the given manifest lacks, so that a
-   *     rollback is possible
+   * @param saveRollbackContents stores the live version's contents that the given manifest lacks,
+   *     so that a rollback is possible
    */
-  void prepare(FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> keepOutgoing)
+  void prepare(
+      FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, RefusedException {
     long number = version.number();
     if (progress.matches(number, FileSetStepProgress.State.READY)) {
@@ -85,13 +86,15 @@ final class FileSetVersionPreparer {
     reportProgress(number, 0);
     try {
       if (version.state() == State.STAGED
-          && proposals.isWithdrawn(shared.table().historyOf(name), version)) {
+          && proposals.isWithdrawn(context.table().historyOf(name), version)) {
         throw new RefusedException(
             RefusedException.Reason.CONFLICT,
             "ssyncdctl files restore --last-known cancelled this version before it was"
                 + " installed");
       }
-      stage(number, shared.contents().withoutGarbageCollection(() -> fetch(version, keepOutgoing)));
+      stage(
+          number,
+          context.contents().withoutGarbageCollection(() -> fetch(version, saveRollbackContents)));
       acceptedVersion = number;
       progress = FileSetStepProgress.ready(number);
     } catch (RefusedException e) {
@@ -107,15 +110,15 @@ final class FileSetVersionPreparer {
   }
 
   private Manifest fetch(
-      FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> keepOutgoing)
+      FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, RefusedException {
     Hash hash = version.manifest();
     FileSetContentStore.LoadedManifest named =
-        shared.fetch().fetchManifest(name, hash, version.author());
-    keepOutgoing.accept(named);
+        context.blobFetcher().fetchManifest(name, hash, version.author());
+    saveRollbackContents.accept(named);
     int total = named.manifest().entries().size() + 1;
-    shared
-        .fetch()
+    context
+        .blobFetcher()
         .fetchBlobs(
             name,
             hash,
@@ -132,7 +135,7 @@ final class FileSetVersionPreparer {
             version, done, progress.version() == version ? progress.reason() : "");
     // Limit how often the progress is published, because each report reads the disk and the leader
     // polls only once per tick interval.
-    if (done == 0 || System.nanoTime() - reportedNanos > shared.tuning().tick().toNanos()) {
+    if (done == 0 || System.nanoTime() - reportedNanos > context.timings().tick().toNanos()) {
       reportedNanos = System.nanoTime();
       reportState.run();
     }

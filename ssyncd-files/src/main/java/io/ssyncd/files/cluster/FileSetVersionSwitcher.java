@@ -24,8 +24,8 @@ final class FileSetVersionSwitcher {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetStateFile memory;
-  private final FileSetContext shared;
+  private final FileSetStateFile stateFile;
+  private final FileSetContext context;
   private final FileSetContentStore contents;
   private final RecentVersionProposals proposals;
   private final OwnVersionTracker ownVersions;
@@ -41,15 +41,15 @@ final class FileSetVersionSwitcher {
 
   FileSetVersionSwitcher(
       LocalTree tree,
-      FileSetStateFile memory,
-      FileSetContext shared,
+      FileSetStateFile stateFile,
+      FileSetContext context,
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.memory = memory;
-    this.shared = shared;
-    this.contents = shared.contents();
+    this.stateFile = stateFile;
+    this.context = context;
+    this.contents = context.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
   }
@@ -82,11 +82,11 @@ final class FileSetVersionSwitcher {
 
   private void switchNow(FileSetVersion next, Cause cause) throws IOException {
     if (tree.liveVersion() == 0) {
-      memory.saveReloadedVersion(
+      stateFile.saveReloadedVersion(
           0); // The service may have started with an empty directory, so force a reload.
     }
-    long base = tree.resumeInterruptedSwitch();
-    FileSetVersionHistory versions = shared.table().historyOf(name);
+    long base = tree.resumeInterruptedInstall();
+    FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
     // If a version that this member proposed cannot serve as the merge base, a file that was since
     // reverted locally looks unedited, so its content must be saved. That happens if the cluster
@@ -99,8 +99,8 @@ final class FileSetVersionSwitcher {
     if (own != null && own.number() < next.number()) {
       // This member published a version from its directory but never recorded it as installed.
       // Record it now, because later local edits are based on that version.
-      Manifest proposed = shared.fetch().fetchManifest(name, own.manifest(), "").manifest();
-      memory.recordSwitch(base, own.number(), own.manifest());
+      Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
+      stateFile.recordSwitch(base, own.number(), own.manifest());
       tree.markPublished(own.number(), proposed);
       base = own.number();
     }
@@ -109,33 +109,36 @@ final class FileSetVersionSwitcher {
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
-        holdsUnprovenEdits(versions, base) || rewroteRolledBackFile(versions.find(base), manifest);
+        hasEditsFromIncompleteRollout(versions, base)
+            || rewroteRolledBackFile(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && hasDuplicateEdit(base, manifest, DuplicateEdits::madeBeforeSwitch);
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::wasMadeBeforeInstall);
     if (duplicate && !preserveBase) {
       // Persist that the new version duplicates a local edit before any file changes, so that this
       // fact survives a crash during the switch.
-      memory.saveUnprovenVersion(next.number());
+      stateFile.saveUnprovenVersion(next.number());
     }
-    memory.recordSwitch(base, next.number(), next.manifest());
+    stateFile.recordSwitch(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
     if (cause.keepsNonConflictingEdits() && madeFromLiveDirectory) {
       tree.markPublished(next.number(), manifest);
     } else {
       Cause actual = preserveBase && cause.keepsNonConflictingEdits() ? Cause.ROLLED_BACK : cause;
-      savedConflictCopies = tree.switchTo(next.number(), manifest, actual, preserveBase || inDoubt);
-      Hash forgotten =
-          preserveBase && versions.find(base) == null ? memory.manifestHashOf(base) : null;
-      if (forgotten != null && contents.blobs().has(forgotten)) {
-        tree.preserveRolledBack(base, contents.load(forgotten).manifest(), manifest);
+      savedConflictCopies =
+          tree.installVersion(next.number(), manifest, actual, preserveBase || inDoubt);
+      Hash prunedManifestHash =
+          preserveBase && versions.find(base) == null ? stateFile.manifestHashOf(base) : null;
+      if (prunedManifestHash != null && contents.blobs().has(prunedManifestHash)) {
+        tree.preserveRolledBack(base, contents.load(prunedManifestHash).manifest(), manifest);
       }
     }
     if (next.number() != base) {
       importedVersion = proposals.isImported(versions, next) ? next.number() : 0;
     }
-    memory.saveUnprovenVersion(duplicate || isUnprovenEdit(next) ? next.number() : 0);
+    stateFile.saveUnprovenVersion(
+        duplicate || isOwnEditWithIncompleteRollout(next) ? next.number() : 0);
     proposals.clear();
     contents.pin(name, "held", next.manifest());
     contents.unpin(name, "read");
@@ -147,7 +150,7 @@ final class FileSetVersionSwitcher {
               + " .ssyncd/aside.",
           name,
           next.number());
-      shared.counters().add("aside", 1);
+      context.counters().add("aside", 1);
     }
   }
 
@@ -155,29 +158,34 @@ final class FileSetVersionSwitcher {
    * Returns whether the directory contains this member's edits from a version whose rollout never
    * succeeded. A version switch must save those files as conflict copies, like unpublished edits.
    */
-  private boolean holdsUnprovenEdits(FileSetVersionHistory versions, long base) {
-    FileSetVersion held = versions.find(base);
-    if (held == null ? base != 0 && memory.unprovenVersion() == base : isUnprovenEdit(held)) {
+  private boolean hasEditsFromIncompleteRollout(FileSetVersionHistory versions, long base) {
+    FileSetVersion installed = versions.find(base);
+    if (installed == null
+        ? base != 0 && stateFile.unprovenVersion() == base
+        : isOwnEditWithIncompleteRollout(installed)) {
       return true;
     }
     // An interrupted switch may have left files of a later version.
     return tree.liveVersion() != base
         && versions.all().stream()
             .anyMatch(
-                each -> each.number() > base && each.state() == State.BACK && isUnprovenEdit(each));
+                each ->
+                    each.number() > base
+                        && each.state() == State.BACK
+                        && isOwnEditWithIncompleteRollout(each));
   }
 
-  private boolean isUnprovenEdit(FileSetVersion version) {
+  private boolean isOwnEditWithIncompleteRollout(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (memory.unprovenVersion() == version.number()
-            || (version.author().equals(shared.self()) && version.number() != importedVersion));
+        && (stateFile.unprovenVersion() == version.number()
+            || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean rewroteRolledBackFile(@Nullable FileSetVersion held, Manifest next)
+  private boolean rewroteRolledBackFile(@Nullable FileSetVersion installed, Manifest next)
       throws IOException {
-    return held != null
-        && held.state() == State.BACK
-        && hasDuplicateEdit(held.number(), next, DuplicateEdits::madeAfterSwitch);
+    return installed != null
+        && installed.state() == State.BACK
+        && hasDuplicateEdit(installed.number(), next, DuplicateEdits::wasMadeAfterInstall);
   }
 
   /**
@@ -187,13 +195,13 @@ final class FileSetVersionSwitcher {
    */
   private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
       throws IOException {
-    Hash held = base == 0 ? null : manifestOf(base);
-    if (held == null) {
+    Hash installed = base == 0 ? null : manifestOf(base);
+    if (installed == null) {
       return base != 0;
     }
     try {
-      return detector.finds(
-          shared.fetch().fetchManifest(name, held, "").manifest(), tree.read(), next);
+      return detector.hasDuplicate(
+          context.blobFetcher().fetchManifest(name, installed, "").manifest(), tree.read(), next);
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException | RefusedException e) {
@@ -207,7 +215,7 @@ final class FileSetVersionSwitcher {
    * is unknown.
    */
   @Nullable Hash manifestOf(long version) {
-    FileSetVersion known = shared.table().historyOf(name).find(version);
-    return known == null ? memory.manifestHashOf(version) : known.manifest();
+    FileSetVersion known = context.table().historyOf(name).find(version);
+    return known == null ? stateFile.manifestHashOf(version) : known.manifest();
   }
 }

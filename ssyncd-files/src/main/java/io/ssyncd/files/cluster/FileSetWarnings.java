@@ -20,18 +20,18 @@ import java.util.stream.Collectors;
 /** Builds the operator warnings for one file set. The warning codes are stable. */
 final class FileSetWarnings {
   private final LocalFileSets sets;
-  private final FileSetWorker local;
+  private final FileSetWorker worker;
   private final FileSet set;
   private final List<Warning> all = new ArrayList<>();
 
-  private FileSetWarnings(LocalFileSets sets, FileSetWorker local) {
+  private FileSetWarnings(LocalFileSets sets, FileSetWorker worker) {
     this.sets = sets;
-    this.local = local;
-    this.set = local.tree().set();
+    this.worker = worker;
+    this.set = worker.tree().set();
   }
 
-  static List<Warning> of(LocalFileSets sets, FileSetWorker local) {
-    FileSetWarnings warnings = new FileSetWarnings(sets, local);
+  static List<Warning> collect(LocalFileSets sets, FileSetWorker worker) {
+    FileSetWarnings warnings = new FileSetWarnings(sets, worker);
     warnings.addMemberWarnings();
     warnings.addLocalWarnings();
     return warnings.all;
@@ -43,12 +43,12 @@ final class FileSetWarnings {
    */
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
-    FileSetVersionHistory versions = sets.shared().table().historyOf(set);
+    FileSetVersionHistory versions = sets.context().table().historyOf(set);
     // After a restart, members report their installed version before the log replay shows that a
     // version exists.
     boolean started = versions.current() != null;
-    for (ClusterLink.Member member : sets.shared().link().members()) {
-      FileSetMemberState state = sets.peers().state(member, set);
+    for (ClusterLink.Member member : sets.context().link().members()) {
+      FileSetMemberState state = sets.peers().stateOf(member, set);
       if (state != null) {
         started |= state.liveVersion() != 0;
         all.addAll(conflictCopyWarnings(set, member.name(), state.displaced()));
@@ -88,7 +88,7 @@ final class FileSetWarnings {
         .toList();
   }
 
-  private void add(WarningCatalogue entry, String text) {
+  private void addWarning(WarningCatalogue entry, String text) {
     all.add(warning(entry, text));
   }
 
@@ -108,23 +108,24 @@ final class FileSetWarnings {
   }
 
   private void addMemberWarnings() {
-    FileSetVersion current = sets.shared().table().historyOf(set.name()).current();
-    List<ClusterLink.Member> members = FileSetPeerStates.members(sets.shared().link(), set);
+    FileSetVersion current = sets.context().table().historyOf(set.name()).current();
+    List<ClusterLink.Member> members =
+        FileSetPeerStates.membersHoldingSet(sets.context().link(), set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
     membersWithoutFilesSection()
         .forEach(member -> others.put(member, "has no files section in its configuration"));
     for (ClusterLink.Member member : members) {
-      FileSetMemberState state = sets.peers().state(member, set.name());
+      FileSetMemberState state = sets.peers().stateOf(member, set.name());
       if (state == null) {
         if (sets.peers().hasReported(member)) {
           others.put(member.name(), "does not have this file set in its configuration");
         }
         continue;
       }
-      FileSetSettingsDigest own = local.state().setup();
-      List<String> keys = own.differingKeys(state.setup());
-      if (!member.self() && own.sharesDirectoryWith(state.setup())) {
+      FileSetSettingsDigest own = worker.state().settingsDigest();
+      List<String> keys = own.differingKeys(state.settingsDigest());
+      if (!member.self() && own.sharesDirectoryWith(state.settingsDigest())) {
         others.put(
             member.name(), "shares one directory with this member, so it holds no separate copy");
       } else if (!keys.isEmpty()) {
@@ -145,7 +146,7 @@ final class FileSetWarnings {
       }
     }
     if (!others.isEmpty()) {
-      add(
+      addWarning(
           WarningCatalogue.FILES_DIFFER,
           others.entrySet().stream()
               .map(each -> each.getKey() + " " + each.getValue())
@@ -155,7 +156,7 @@ final class FileSetWarnings {
     // version one by one.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
-      add(
+      addWarning(
           WarningCatalogue.FILES_ONE_COPY,
           "only "
               + copies.get(0)
@@ -168,7 +169,7 @@ final class FileSetWarnings {
    * version can be published until they do.
    */
   private List<String> membersWithoutFilesSection() {
-    ClusterLink link = sets.shared().link();
+    ClusterLink link = sets.context().link();
     Set<String> with = link.notices().keySet();
     return link.members().stream()
         .filter(member -> !member.self() && member.reachable() && !with.contains(member.name()))
@@ -177,37 +178,39 @@ final class FileSetWarnings {
   }
 
   private void addLocalWarnings() {
-    List<Path> aside = local.conflictDirectories();
-    if (!aside.isEmpty()) {
-      add(
+    List<Path> conflictCopyDirectories = worker.conflictDirectories();
+    if (!conflictCopyDirectories.isEmpty()) {
+      addWarning(
           WarningCatalogue.FILES_ASIDE,
           "this member keeps conflict copies of overwritten local edits in "
-              + aside.get(0)
-              + (aside.size() > 1 ? " and " + (aside.size() - 1) + " other directories" : ""));
+              + conflictCopyDirectories.get(0)
+              + (conflictCopyDirectories.size() > 1
+                  ? " and " + (conflictCopyDirectories.size() - 1) + " other directories"
+                  : ""));
     }
-    if (!local.tree().isWatched() && !local.isDirectoryMissing()) {
-      add(
+    if (!worker.tree().isWatched() && !worker.isDirectoryMissing()) {
+      addWarning(
           WarningCatalogue.FILES_UNWATCHED,
           "the inotify watch limit is reached, so edits are detected late. Raise"
               + " fs.inotify.max_user_watches");
     }
-    List<WithheldPath> withheld = local.tree().withheldPaths();
+    List<WithheldPath> withheld = worker.tree().withheldPaths();
     if (!withheld.isEmpty()) {
-      add(
+      addWarning(
           WarningCatalogue.FILES_WITHHELD,
           "some files on this member are not replicated: " + WithheldPath.describe(withheld));
     }
-    String unpublished = local.edits().problem();
-    if (!local.scanError().isEmpty()) {
-      add(
-          local.isDirectoryMissing()
+    String unpublished = worker.localEditPublisher().problem();
+    if (!worker.scanError().isEmpty()) {
+      addWarning(
+          worker.isDirectoryMissing()
               ? WarningCatalogue.FILES_SHRUNK
               : WarningCatalogue.FILES_UNPUBLISHED,
-          local.scanError());
-    } else if (local.edits().refusalReason() == RefusedException.Reason.SHRUNK) {
-      add(WarningCatalogue.FILES_SHRUNK, unpublished);
+          worker.scanError());
+    } else if (worker.localEditPublisher().refusalReason() == RefusedException.Reason.SHRUNK) {
+      addWarning(WarningCatalogue.FILES_SHRUNK, unpublished);
     } else if (!unpublished.isEmpty()) {
-      add(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
+      addWarning(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
     }
   }
 }

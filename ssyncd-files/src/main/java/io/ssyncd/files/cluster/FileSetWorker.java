@@ -42,18 +42,18 @@ final class FileSetWorker implements AutoCloseable {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetContext shared;
-  private final FileSetVersionInstaller steps;
+  private final FileSetContext context;
+  private final FileSetVersionInstaller installer;
   private final FileSetPublisher publishing;
   private final LocalEditPublisher edits;
   private final ConflictCopyTracker copies;
-  private final FileSetStateFile memory;
-  private final FileSelectionGuard agreement;
+  private final FileSetStateFile stateFile;
+  private final FileSelectionGuard selectionGuard;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
 
-  private FileSetSettingsDigest setup;
+  private FileSetSettingsDigest settingsDigest;
   private @Nullable Hash digest;
   private @Nullable Hash lastFullScanManifest;
   private long readMs;
@@ -62,7 +62,7 @@ final class FileSetWorker implements AutoCloseable {
   private long scannedVersion = -1;
   private long observeNanos = System.nanoTime();
   private volatile boolean changed;
-  private volatile String unreadable = "";
+  private volatile String lastScanError = "";
   private volatile boolean directoryMissing;
   private volatile FileSetMemberState state;
   private volatile boolean stopRequested;
@@ -73,27 +73,32 @@ final class FileSetWorker implements AutoCloseable {
   /** Creates the worker. It neither runs nor accesses the disk before {@link #start}. */
   FileSetWorker(
       LocalTree tree,
-      FileSetStateFile memory,
-      FileSetContext shared,
-      FileSelectionGuard agreement) {
+      FileSetStateFile stateFile,
+      FileSetContext context,
+      FileSelectionGuard selectionGuard) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.shared = shared;
-    RecentVersionProposals proposals = new RecentVersionProposals(shared.self());
-    OwnVersionTracker ownVersions = new OwnVersionTracker(tree, memory, shared);
-    this.steps =
+    this.context = context;
+    RecentVersionProposals proposals = new RecentVersionProposals(context.self());
+    OwnVersionTracker ownVersions = new OwnVersionTracker(tree, stateFile, context);
+    this.installer =
         new FileSetVersionInstaller(
-            tree, memory, shared, proposals, ownVersions, this::updateState);
+            tree, stateFile, context, proposals, ownVersions, this::updateState);
     this.publishing =
         new FileSetPublisher(
-            tree, shared, proposals, ownVersions, agreement::publishBlockedReason, this::execute);
-    this.edits = new LocalEditPublisher(tree, shared, publishing);
-    this.copies = new ConflictCopyTracker(tree, shared);
-    this.setup = FileSetSettingsDigest.of(tree.set());
+            tree,
+            context,
+            proposals,
+            ownVersions,
+            selectionGuard::publishBlockedReason,
+            this::execute);
+    this.edits = new LocalEditPublisher(tree, context, publishing);
+    this.copies = new ConflictCopyTracker(tree, context);
+    this.settingsDigest = FileSetSettingsDigest.of(tree.set());
     this.state = initialState();
     this.thread = Threads.newDaemon("files-" + name, this::run);
-    this.memory = memory;
-    this.agreement = agreement;
+    this.stateFile = stateFile;
+    this.selectionGuard = selectionGuard;
   }
 
   void start() {
@@ -119,13 +124,13 @@ final class FileSetWorker implements AutoCloseable {
    * updates the reported state before returning. Must be called on the file set's thread.
    */
   FileSetVersion restoreLastKnown() throws IOException, RefusedException {
-    FileSetVersion written = steps.restoreLastKnown();
+    FileSetVersion written = installer.restoreLastKnown();
     scan(ScanDepth.CHANGED_FILES);
     compareWithLiveVersion();
     if (matchesLiveVersion && digest != null) {
       edits.publishOrWarn(matchesLiveVersion, digest);
     }
-    copies.update();
+    copies.deletePublishedCopies();
     updateState();
     return written;
   }
@@ -134,7 +139,7 @@ final class FileSetWorker implements AutoCloseable {
    * Dismisses this member's conflict copies, and returns their number. May be called from any
    * thread.
    */
-  CompletableFuture<Integer> dismiss() {
+  CompletableFuture<Integer> dismissConflictCopies() {
     CompletableFuture<Integer> done = new CompletableFuture<>();
     Runnable task =
         () -> {
@@ -154,13 +159,13 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /** Returns the publisher of new versions. Only the file set's thread may use it. */
-  FileSetPublisher publishing() {
+  FileSetPublisher publisher() {
     return publishing;
   }
 
   /** Returns why the last scan of the directory failed, or an empty string if it succeeded. */
   String scanError() {
-    return unreadable;
+    return lastScanError;
   }
 
   /** Returns whether the last scan failed because the file set's directory is missing. */
@@ -173,7 +178,7 @@ final class FileSetWorker implements AutoCloseable {
     return conflictDirectories;
   }
 
-  LocalEditPublisher edits() {
+  LocalEditPublisher localEditPublisher() {
     return edits;
   }
 
@@ -210,8 +215,8 @@ final class FileSetWorker implements AutoCloseable {
    * Requests a reload of the service for an installed version that is still being rolled out. Never
    * blocks.
    */
-  void reload(long version) {
-    if (steps.grantReloadTurn(version)) {
+  void requestReload(long version) {
+    if (installer.grantReloadTurn(version)) {
       wake();
     }
   }
@@ -228,12 +233,12 @@ final class FileSetWorker implements AutoCloseable {
    * Restores state at startup. Protects the installed version's contents from garbage collection,
    * because the cluster may no longer retain that version, and loads the existing conflict copies.
    */
-  private void recover() {
-    Hash held = memory.manifestHashOf(tree.liveVersion());
-    if (held != null) {
-      shared.contents().pin(name, "held", held);
+  private void restoreStateAtStartup() {
+    Hash installedManifestHash = stateFile.manifestHashOf(tree.liveVersion());
+    if (installedManifestHash != null) {
+      context.contents().pin(name, "held", installedManifestHash);
     }
-    copies.load();
+    copies.reloadCopies();
     state = initialState();
   }
 
@@ -256,7 +261,7 @@ final class FileSetWorker implements AutoCloseable {
 
   private void runLoop() {
     long pauseMs = 0;
-    execute(this::recover);
+    execute(this::restoreStateAtStartup);
     while (!stopRequested && !isReplaced()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
@@ -264,8 +269,8 @@ final class FileSetWorker implements AutoCloseable {
           task.run();
         }
         recordEditHistory();
-        steps.advance();
-        copies.update();
+        installer.runNextInstallStep();
+        copies.deletePublishedCopies();
         conflictDirectories = tree.conflictDirectories();
         if (scannedVersion != tree.liveVersion() || tree.isScanDue()) {
           scan(ScanDepth.CHANGED_FILES);
@@ -281,9 +286,9 @@ final class FileSetWorker implements AutoCloseable {
         }
         publishing.completeRequests();
         updateState();
-        agreement.recordMatchingMembers();
+        selectionGuard.recordMatchingMembers();
         Duration maxPause =
-            compared ? shared.tuning().pollInterval() : shared.tuning().retryDelay();
+            compared ? context.timings().pollInterval() : context.timings().retryDelay();
         pauseMs = Math.min(tree.millisUntilScanDue(), maxPause.toMillis());
         if (changed) {
           pauseMs =
@@ -293,13 +298,13 @@ final class FileSetWorker implements AutoCloseable {
       } catch (InterruptedException e) {
         stopRequested = true;
       } catch (UncheckedIOException e) {
-        unreadable = "the files cannot be read: " + FileSetContext.errorMessage(e);
-        log.warn("File set {}: {}", name, unreadable);
+        lastScanError = "the files cannot be read: " + FileSetContext.errorMessage(e);
+        log.warn("File set {}: {}", name, lastScanError);
         state = initialState();
-        pauseMs = shared.tuning().refusedRetryDelay().toMillis();
+        pauseMs = context.timings().refusedRetryDelay().toMillis();
       } catch (RuntimeException e) {
         log.error("File set {}: unexpected error. The operation will be retried.", name, e);
-        pauseMs = shared.tuning().refusedRetryDelay().toMillis();
+        pauseMs = context.timings().refusedRetryDelay().toMillis();
       }
     }
   }
@@ -336,24 +341,24 @@ final class FileSetWorker implements AutoCloseable {
     digest = null;
     matchesLiveVersion = false;
     compared = false;
-    setup = setup.withDirectoryId(tree.set().path());
+    settingsDigest = settingsDigest.withDirectoryId(tree.set().path());
     try {
       Manifest seen = tree.scan(depth);
-      shared.counters().add("scans", 1);
-      shared.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
+      context.counters().add("scans", 1);
+      context.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
       if (depth == ScanDepth.ALL_FILES) {
-        steps.repairStoredContents();
-        lastFullScanManifest = shared.contents().storeAndPin(name, "read", () -> seen);
+        installer.repairStoredContents();
+        lastFullScanManifest = context.contents().storeAndPin(name, "read", () -> seen);
         readMs = now;
       }
-      digest = ManifestCodec.digest(seen);
-      unreadable = "";
+      digest = ManifestCodec.digestIgnoringTimes(seen);
+      lastScanError = "";
       directoryMissing = false;
     } catch (IOException | RefusedException e) {
       directoryMissing =
           e instanceof RefusedException refusal
               && refusal.reason() == RefusedException.Reason.SHRUNK;
-      unreadable =
+      lastScanError =
           (e instanceof IOException || directoryMissing
                   ? "the files cannot be read: "
                   : "edits cannot be published: ")
@@ -365,7 +370,7 @@ final class FileSetWorker implements AutoCloseable {
         lastFullScanManifest = null;
         readMs = now;
       }
-      log.warn("File set {}: {}", name, unreadable);
+      log.warn("File set {}: {}", name, lastScanError);
     }
   }
 
@@ -374,12 +379,12 @@ final class FileSetWorker implements AutoCloseable {
    * manifest may become available only later, from the log or from other members.
    */
   private void compareWithLiveVersion() {
-    Hash manifestHash = scannedVersion == 0 ? null : steps.manifestOf(scannedVersion);
+    Hash manifestHash = scannedVersion == 0 ? null : installer.manifestOf(scannedVersion);
     compared = scannedVersion == 0;
     if (digest != null && manifestHash != null) {
       try {
         matchesLiveVersion =
-            shared.fetch().fetchManifest(name, manifestHash, "").digest().equals(digest);
+            context.blobFetcher().fetchManifest(name, manifestHash, "").digest().equals(digest);
         compared = true;
       } catch (IOException e) {
         log.debug(
@@ -400,9 +405,9 @@ final class FileSetWorker implements AutoCloseable {
         null,
         0,
         FileSetStepProgress.NONE,
-        steps.reloadProgress(),
-        setup,
-        FileSetLogEntry.truncate(unreadable),
+        installer.reloadProgress(),
+        settingsDigest,
+        FileSetLogEntry.truncate(lastScanError),
         copies.report(),
         "");
   }
@@ -412,7 +417,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   private FileSetMemberState buildState() {
-    String text = steps.lagReason().isEmpty() ? unreadable : steps.lagReason();
+    String text = installer.lagReason().isEmpty() ? lastScanError : installer.lagReason();
     List<WithheldPath> withheld = tree.withheldPaths();
     if (text.isEmpty() && edits.problem().isEmpty() && !withheld.isEmpty()) {
       text = FileSetMemberState.WITHHELD_PREFIX + WithheldPath.describe(withheld);
@@ -423,9 +428,9 @@ final class FileSetWorker implements AutoCloseable {
         digest,
         lastFullScanManifest,
         readMs,
-        steps.prepareProgress(),
-        steps.reloadProgress(),
-        setup,
+        installer.prepareProgress(),
+        installer.reloadProgress(),
+        settingsDigest,
         FileSetLogEntry.truncate(text.isEmpty() ? edits.problem() : text),
         copies.report(),
         FileSetLogEntry.truncate(WithheldPath.describe(withheld)));
@@ -437,7 +442,7 @@ final class FileSetWorker implements AutoCloseable {
    */
   void requestStop() {
     stopRequested = true;
-    steps.interrupt(thread);
+    installer.interrupt(thread);
   }
 
   /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */

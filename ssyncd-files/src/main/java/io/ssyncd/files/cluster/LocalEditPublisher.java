@@ -24,7 +24,7 @@ final class LocalEditPublisher {
       Set.of(Reason.CONFLICT, Reason.BUSY, Reason.BOUND);
 
   private final LocalTree tree;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final FileSetPublisher publishing;
   private boolean publishInProgress;
   private long retryAtNanos = System.nanoTime();
@@ -32,9 +32,9 @@ final class LocalEditPublisher {
   private volatile @Nullable Reason reason;
   private volatile String problem = "";
 
-  LocalEditPublisher(LocalTree tree, FileSetContext shared, FileSetPublisher publishing) {
+  LocalEditPublisher(LocalTree tree, FileSetContext context, FileSetPublisher publishing) {
     this.tree = tree;
-    this.shared = shared;
+    this.context = context;
     this.publishing = publishing;
   }
 
@@ -58,7 +58,7 @@ final class LocalEditPublisher {
    * @param digest the directory's current digest
    */
   void publishOrWarn(boolean matchesLiveVersion, Hash digest) {
-    FileSetVersionHistory now = shared.table().historyOf(tree.set().name());
+    FileSetVersionHistory now = context.table().historyOf(tree.set().name());
     if (matchesLiveVersion || now.current() == null || tree.liveVersion() != now.currentNumber()) {
       problem = "";
       reason = null;
@@ -92,7 +92,7 @@ final class LocalEditPublisher {
       problem = "";
       return;
     }
-    retryAtNanos = System.nanoTime() + shared.tuning().retryDelay().toNanos();
+    retryAtNanos = System.nanoTime() + context.timings().retryDelay().toNanos();
     if (error instanceof RefusedException refusal) {
       reason = refusal.reason();
     }
@@ -100,7 +100,7 @@ final class LocalEditPublisher {
       refusedDigest = digest;
     }
     if (reason == Reason.BOUND) {
-      retryAtNanos = System.nanoTime() + shared.tuning().refusedRetryDelay().toNanos();
+      retryAtNanos = System.nanoTime() + context.timings().refusedRetryDelay().toNanos();
     }
     String why = version == null ? FileSetContext.errorMessage(error) : version.why();
     problem = FileSetMemberState.UNPUBLISHED_PREFIX + ": " + why;

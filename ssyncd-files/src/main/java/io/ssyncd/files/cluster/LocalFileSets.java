@@ -50,7 +50,7 @@ final class LocalFileSets implements AutoCloseable {
       FileSetVersionTable table,
       FileSetContentStore contents,
       ClusterLink link,
-      FileSetTimings tuning) {
+      FileSetTimings timings) {
     this.treeFactory = treeFactory;
     this.directory = directory;
     FileSetCounters counters = new FileSetCounters();
@@ -61,9 +61,9 @@ final class LocalFileSets implements AutoCloseable {
             .findFirst()
             .orElseThrow();
     FileSetBlobFetcher fetch = new FileSetBlobFetcher(link, contents, counters);
-    shared = new FileSetContext(link, self, table, contents, fetch, counters, tuning);
+    shared = new FileSetContext(link, self, table, contents, fetch, counters, timings);
     requestHandler = new FileSetRequestHandler(sets, shared, disk);
-    peers = new FileSetPeerStates(link, requestHandler::localStates, tuning);
+    peers = new FileSetPeerStates(link, requestHandler::localStates, timings);
   }
 
   /** Adds a file set. Must be called before {@link #start}. */
@@ -71,16 +71,16 @@ final class LocalFileSets implements AutoCloseable {
     if (sets.containsKey(set.name())) {
       throw new IllegalArgumentException("two file sets have the name " + set.name());
     }
-    sets.put(set.name(), open(set));
+    sets.put(set.name(), createWorker(set));
   }
 
-  private FileSetWorker open(FileSet set) {
-    FileSetStateFile memory = new FileSetStateFile(directory.resolve(set.name() + ".set"));
+  private FileSetWorker createWorker(FileSet set) {
+    FileSetStateFile stateFile = new FileSetStateFile(directory.resolve(set.name() + ".set"));
     return new FileSetWorker(
         treeFactory.apply(set),
-        memory,
+        stateFile,
         shared,
-        new FileSelectionGuard(set, shared.link(), peers, memory));
+        new FileSelectionGuard(set, shared.link(), peers, stateFile));
   }
 
   /**
@@ -97,7 +97,7 @@ final class LocalFileSets implements AutoCloseable {
 
   private void restartWithLatestConfig(String name) {
     FileSet now = Objects.requireNonNull(configured.get(name));
-    FileSetWorker after = open(now);
+    FileSetWorker after = createWorker(now);
     sets.put(name, after);
     after.start();
     FileSet next = Objects.requireNonNull(configured.get(name));
@@ -116,7 +116,7 @@ final class LocalFileSets implements AutoCloseable {
     sets.values().forEach(FileSetWorker::start);
   }
 
-  FileSetContext shared() {
+  FileSetContext context() {
     return shared;
   }
 

@@ -26,22 +26,22 @@ final class OwnVersionTracker {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetStateFile memory;
-  private final FileSetContext shared;
+  private final FileSetStateFile stateFile;
+  private final FileSetContext context;
 
   /**
    * A proposal to publish the live directory as a new version.
    *
    * @param after the newest version in the log at the time of the proposal
-   * @param held the version that was installed in the directory at that time
+   * @param installedVersion the version that was installed in the directory at that time
    */
-  record Proposal(long after, long held, Hash manifest) {}
+  record Proposal(long after, long installedVersion, Hash manifest) {}
 
-  OwnVersionTracker(LocalTree tree, FileSetStateFile memory, FileSetContext shared) {
+  OwnVersionTracker(LocalTree tree, FileSetStateFile stateFile, FileSetContext context) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.memory = memory;
-    this.shared = shared;
+    this.stateFile = stateFile;
+    this.context = context;
   }
 
   /**
@@ -50,12 +50,12 @@ final class OwnVersionTracker {
    * equal tracked one.
    */
   void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
-    List<Proposal> all = new ArrayList<>(memory.proposals());
+    List<Proposal> all = new ArrayList<>(stateFile.proposals());
     all.removeIf(each -> each.after() == after && each.manifest().equals(manifest));
     if (source == ProposalSource.LIVE_DIRECTORY) {
       all.add(new Proposal(after, tree.liveVersion(), manifest));
     }
-    memory.saveProposals(all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));
+    stateFile.saveProposals(all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));
   }
 
   /**
@@ -63,9 +63,9 @@ final class OwnVersionTracker {
    * provided that it went live and was not rolled back. Returns null otherwise.
    */
   @Nullable FileSetVersion ownVersionBasedOn(FileSetVersionHistory versions, long base) {
-    for (Proposal each : memory.proposals()) {
+    for (Proposal each : stateFile.proposals()) {
       FileSetVersion version = versionOf(versions, each);
-      if (each.held() == base
+      if (each.installedVersion() == base
           && version != null
           && (version.state() == State.LIVE || version.state() == State.PROVEN)) {
         return version;
@@ -81,26 +81,26 @@ final class OwnVersionTracker {
   boolean mayHavePrunedOwnVersion(FileSetVersionHistory versions, long base) {
     return base != 0
         && versions.find(base) == null
-        && memory.proposals().stream()
-            .anyMatch(each -> each.held() == base && versionOf(versions, each) == null);
+        && stateFile.proposals().stream()
+            .anyMatch(each -> each.installedVersion() == base && versionOf(versions, each) == null);
   }
 
   /**
    * Reports this member's versions that were rolled back, and stops tracking the proposals that are
    * finished.
    */
-  void processOutcome() throws IOException {
-    FileSetVersionHistory versions = shared.table().historyOf(name);
+  void processFinishedProposals() throws IOException {
+    FileSetVersionHistory versions = context.table().historyOf(name);
     List<Proposal> pending = new ArrayList<>();
-    for (Proposal each : memory.proposals()) {
-      if (!processOutcome(versions, each)) {
+    for (Proposal each : stateFile.proposals()) {
+      if (!processFinishedProposals(versions, each)) {
         pending.add(each);
       }
     }
-    memory.saveProposals(pending);
+    stateFile.saveProposals(pending);
   }
 
-  private boolean processOutcome(FileSetVersionHistory versions, Proposal proposal)
+  private boolean processFinishedProposals(FileSetVersionHistory versions, Proposal proposal)
       throws IOException {
     long live = tree.liveVersion();
     if (live == 0 || versions.firstAfter(proposal.after()) == null) {
@@ -108,7 +108,7 @@ final class OwnVersionTracker {
     }
     FileSetVersion version = versionOf(versions, proposal);
     if (version == null) {
-      return live != proposal.held() || versions.find(live) != null;
+      return live != proposal.installedVersion() || versions.find(live) != null;
     }
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = ownVersionBasedOn(versions, version.number());
@@ -122,23 +122,26 @@ final class OwnVersionTracker {
       if (before == null && version.base() != 0) {
         before = versions.current();
       }
-      tree.preserveRolledBack(version.number(), manifest(version), manifest(before));
+      tree.preserveRolledBack(version.number(), fetchManifest(version), fetchManifest(before));
       return true;
     }
     return version.state() == State.DROPPED
         || (version.state() == State.PROVEN && live >= version.number());
   }
 
-  private Manifest manifest(@Nullable FileSetVersion version) throws IOException {
+  private Manifest fetchManifest(@Nullable FileSetVersion version) throws IOException {
     return version == null
         ? Manifest.EMPTY
-        : shared.fetch().fetchManifest(name, version.manifest(), version.author()).manifest();
+        : context
+            .blobFetcher()
+            .fetchManifest(name, version.manifest(), version.author())
+            .manifest();
   }
 
   private @Nullable FileSetVersion versionOf(FileSetVersionHistory versions, Proposal proposal) {
     FileSetVersion next = versions.firstAfter(proposal.after());
     return next != null
-            && next.author().equals(shared.self())
+            && next.author().equals(context.self())
             && next.manifest().equals(proposal.manifest())
         ? next
         : null;

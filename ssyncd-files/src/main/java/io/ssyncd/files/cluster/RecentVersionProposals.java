@@ -17,7 +17,7 @@ import java.util.Set;
 final class RecentVersionProposals {
   private final String self;
 
-  private final Map<Proposal, ProposalSource> isFromLiveDirectory = new HashMap<>();
+  private final Map<Proposal, ProposalSource> sourceByProposal = new HashMap<>();
 
   /**
    * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
@@ -38,14 +38,14 @@ final class RecentVersionProposals {
    * @param after the number of the newest version at the time of the proposal
    */
   void add(long after, Hash manifest, ProposalSource source) {
-    isFromLiveDirectory.keySet().removeIf(each -> each.after() != after);
-    isFromLiveDirectory.put(new Proposal(after, manifest), source);
+    sourceByProposal.keySet().removeIf(each -> each.after() != after);
+    sourceByProposal.put(new Proposal(after, manifest), source);
     withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
   }
 
   /** Marks all earlier proposals of the live directory as cancelled. */
   void withdrawLiveProposals() {
-    isFromLiveDirectory.entrySet().stream()
+    sourceByProposal.entrySet().stream()
         .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));
   }
@@ -70,7 +70,7 @@ final class RecentVersionProposals {
 
   private boolean resultedFrom(
       FileSetVersionHistory versions, FileSetVersion version, ProposalSource source) {
-    return isFromLiveDirectory.entrySet().stream()
+    return sourceByProposal.entrySet().stream()
         .anyMatch(
             each -> each.getValue() == source && resultedFrom(versions, version, each.getKey()));
   }
@@ -87,6 +87,6 @@ final class RecentVersionProposals {
    * in conflict copies.
    */
   void clear() {
-    isFromLiveDirectory.clear();
+    sourceByProposal.clear();
   }
 }

@@ -8,7 +8,7 @@ import io.ssyncd.files.FileSetVersion.State;
  * may load next. Runs on the file set's thread, unless a method says otherwise.
  */
 final class ReloadState {
-  private final FileSetStateFile memory;
+  private final FileSetStateFile stateFile;
   private FileSetStepProgress progress;
 
   /**
@@ -16,9 +16,9 @@ final class ReloadState {
    */
   private volatile long permittedVersion;
 
-  ReloadState(FileSetStateFile memory) {
-    this.memory = memory;
-    this.progress = FileSetStepProgress.ready(memory.reloadedVersion());
+  ReloadState(FileSetStateFile stateFile) {
+    this.stateFile = stateFile;
+    this.progress = FileSetStepProgress.ready(stateFile.reloadedVersion());
   }
 
   /** Returns the progress of the newest version that the service had to load. */
@@ -27,7 +27,7 @@ final class ReloadState {
   }
 
   /** Sets the progress that is reported to the leader. A refusal makes the leader roll back. */
-  void report(FileSetStepProgress next) {
+  void setProgress(FileSetStepProgress next) {
     progress = next;
   }
 
@@ -36,7 +36,7 @@ final class ReloadState {
    * according to the state file.
    */
   void reset() {
-    progress = FileSetStepProgress.ready(memory.reloadedVersion());
+    progress = FileSetStepProgress.ready(stateFile.reloadedVersion());
   }
 
   /**
@@ -45,7 +45,7 @@ final class ReloadState {
    *
    * @return whether the permitted version has changed
    */
-  boolean permit(long version) {
+  boolean permitReload(long version) {
     boolean changed = permittedVersion != version;
     permittedVersion = version;
     return changed;
@@ -56,8 +56,8 @@ final class ReloadState {
    * leader's permission, so that members reload one at a time. A version whose rollout has already
    * succeeded is reloaded at once.
    */
-  boolean isDue(FileSetVersion current) {
-    return memory.reloadedVersion() != current.number()
+  boolean isReloadDue(FileSetVersion current) {
+    return stateFile.reloadedVersion() != current.number()
         && (current.state() == State.PROVEN || permittedVersion == current.number());
   }
 }

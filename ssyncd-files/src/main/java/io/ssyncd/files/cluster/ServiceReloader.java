@@ -22,8 +22,8 @@ final class ServiceReloader {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetStateFile memory;
-  private final FileSetContext shared;
+  private final FileSetStateFile stateFile;
+  private final FileSetContext context;
   private final FileSetContentStore contents;
   private final VersionInstaller installer;
   private final ReloadState reloadState;
@@ -41,16 +41,16 @@ final class ServiceReloader {
    */
   ServiceReloader(
       LocalTree tree,
-      FileSetStateFile memory,
-      FileSetContext shared,
+      FileSetStateFile stateFile,
+      FileSetContext context,
       VersionInstaller installer,
       ReloadState reloadState,
       Runnable publishState) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.memory = memory;
-    this.shared = shared;
-    this.contents = shared.contents();
+    this.stateFile = stateFile;
+    this.context = context;
+    this.contents = context.contents();
     this.installer = installer;
     this.reloadState = reloadState;
     this.publishState = publishState;
@@ -60,18 +60,18 @@ final class ServiceReloader {
   void reload(FileSetVersion current) throws IOException, RefusedException {
     long number = current.number();
     boolean retry = reloadState.progress().matches(number, FileSetStepProgress.State.REFUSED);
-    reloadState.report(FileSetStepProgress.working(number, 0, ""));
+    reloadState.setProgress(FileSetStepProgress.working(number, 0, ""));
     publishState.run();
     // If the reload fails or is interrupted, the version that the service has loaded is unknown.
-    memory.saveReloadedVersion(0);
+    stateFile.saveReloadedVersion(0);
     try {
       reloadWithEdits(current, retry);
     } catch (RefusedException e) {
-      reloadState.report(FileSetStepProgress.refused(number, FileSetContext.errorMessage(e)));
+      reloadState.setProgress(FileSetStepProgress.refused(number, FileSetContext.errorMessage(e)));
       throw e;
     }
-    memory.saveReloadedVersion(number);
-    reloadState.report(FileSetStepProgress.ready(number));
+    stateFile.saveReloadedVersion(number);
+    reloadState.setProgress(FileSetStepProgress.ready(number));
   }
 
   /**
@@ -93,7 +93,7 @@ final class ServiceReloader {
       }
       // A program may still be writing the edited files, so wait, but for much less than the
       // leader's reload timeout.
-      long timeoutNanos = shared.tuning().reloadTimeout().toNanos() / 4;
+      long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
       if ((e.isBusy() || !tree.isSettled())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
@@ -113,7 +113,7 @@ final class ServiceReloader {
 
   private @Nullable Hash digestOrNull() throws IOException {
     try {
-      return ManifestCodec.digest(tree.read());
+      return ManifestCodec.digestIgnoringTimes(tree.read());
     } catch (RefusedException e) {
       // The directory has no digest, because it contains a file that is not allowed in a version.
       return null;

@@ -23,7 +23,7 @@ final class VersionInstaller {
 
   private final String name;
   private final LocalTree tree;
-  private final FileSetContext shared;
+  private final FileSetContext context;
   private final RecentVersionProposals proposals;
   private final ReloadState reloadState;
   private final RollbackBlobRepair rollbackCopy;
@@ -39,22 +39,24 @@ final class VersionInstaller {
    */
   VersionInstaller(
       LocalTree tree,
-      FileSetStateFile memory,
-      FileSetContext shared,
+      FileSetStateFile stateFile,
+      FileSetContext context,
       RecentVersionProposals proposals,
       OwnVersionTracker ownVersions,
       ReloadState reloadState,
       Runnable publishState) {
     this.name = tree.set().name();
     this.tree = tree;
-    this.shared = shared;
+    this.context = context;
     this.proposals = proposals;
     this.reloadState = reloadState;
     this.rollbackCopy =
-        new RollbackBlobRepair(tree, shared.contents(), shared.tuning().refusedRetryDelay());
+        new RollbackBlobRepair(tree, context.contents(), context.timings().refusedRetryDelay());
     this.preparation =
-        new FileSetVersionPreparer(tree, shared, proposals, publishState, reloadState::report);
-    this.versionSwitch = new FileSetVersionSwitcher(tree, memory, shared, proposals, ownVersions);
+        new FileSetVersionPreparer(
+            tree, context, proposals, publishState, reloadState::setProgress);
+    this.versionSwitch =
+        new FileSetVersionSwitcher(tree, stateFile, context, proposals, ownVersions);
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
@@ -81,7 +83,7 @@ final class VersionInstaller {
    */
   void switchOrRefuse(FileSetVersion next) throws IOException {
     try {
-      boolean replaces = proposals.isImported(shared.table().historyOf(name), next);
+      boolean replaces = proposals.isImported(context.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -92,7 +94,7 @@ final class VersionInstaller {
       preparation.reset();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
         String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
-        reloadState.report(FileSetStepProgress.refused(next.number(), why));
+        reloadState.setProgress(FileSetStepProgress.refused(next.number(), why));
         switchFailures = 0;
       }
       throw e;

@@ -60,28 +60,28 @@ final class BlobFileIndex {
    */
   synchronized @Nullable BlobLocation find(Hash hash) throws IOException {
     loadIndexOnce();
-    BlobLocation place = locations.get(hash);
-    if (place != null && unverified.contains(hash) && !place.matchesHash(hash)) {
+    BlobLocation location = locations.get(hash);
+    if (location != null && unverified.contains(hash) && !location.matchesHash(hash)) {
       log.warn(
           "The stored file content {} in {} is damaged. It will be fetched again when it is"
               + " needed.",
           hash,
-          place.file());
+          location.file());
       locations.remove(hash);
-      place = null;
+      location = null;
     }
     unverified.remove(hash);
-    return place;
+    return location;
   }
 
   /** Opens a blob at a byte offset. The stream stays valid if compaction moves the blob. */
   synchronized InputStream open(Hash hash, long offset) throws IOException {
-    BlobLocation place = find(hash);
-    if (place == null) {
+    BlobLocation location = find(hash);
+    if (location == null) {
       throw new NoSuchFileException(
           directory.toString(), null, "no stored file content has the hash " + hash);
     }
-    return place.open(offset);
+    return location.open(offset);
   }
 
   /** Forces the hashes of the given blobs to be verified before their next use. */
@@ -194,10 +194,10 @@ final class BlobFileIndex {
     loadIndexOnce();
     locations.keySet().retainAll(new HashSet<>(referenced));
     unverified.retainAll(locations.keySet());
-    List<Path> there = listFiles();
-    indexedFiles.retainAll(new HashSet<>(there));
+    List<Path> existingFiles = listFiles();
+    indexedFiles.retainAll(new HashSet<>(existingFiles));
     List<Path> toSweep = List.copyOf(indexedFiles);
-    there.stream().filter(file -> !indexedFiles.contains(file)).forEach(this::indexFile);
+    existingFiles.stream().filter(file -> !indexedFiles.contains(file)).forEach(this::indexFile);
     return toSweep;
   }
 

@@ -32,9 +32,9 @@ final class BlobPack {
   private final Map<Hash, byte[]> contents = new LinkedHashMap<>();
   private int bytes = Integer.BYTES;
 
-  void add(Hash hash, byte[] its) {
-    if (contents.putIfAbsent(hash, its) == null) {
-      bytes += ROW_BYTES + its.length;
+  void add(Hash hash, byte[] content) {
+    if (contents.putIfAbsent(hash, content) == null) {
+      bytes += ROW_BYTES + content.length;
     }
   }
 
@@ -61,7 +61,7 @@ final class BlobPack {
   private byte[] encodeIndex() {
     ByteBuffer table = ByteBuffer.allocate(Integer.BYTES + contents.size() * ROW_BYTES);
     table.putInt(contents.size());
-    contents.forEach((hash, its) -> table.put(hash.bytes().toArray()).putInt(its.length));
+    contents.forEach((hash, content) -> table.put(hash.bytes().toArray()).putInt(content.length));
     return table.array();
   }
 
@@ -96,13 +96,13 @@ final class BlobPack {
     if (!file.endsWith(fileName(table.array()))) {
       return Map.of();
     }
-    Map<Hash, BlobLocation> places = new LinkedHashMap<>();
+    Map<Hash, BlobLocation> locations = new LinkedHashMap<>();
     for (long offset = table.limit(); table.hasRemaining(); ) {
       Hash hash = Hash.read(table);
-      BlobLocation place = new BlobLocation(file, offset, table.getInt());
-      places.put(hash, place);
-      offset += place.length();
+      BlobLocation location = new BlobLocation(file, offset, table.getInt());
+      locations.put(hash, location);
+      offset += location.length();
     }
-    return places;
+    return locations;
   }
 }

@@ -47,15 +47,15 @@ final class ConflictCopies {
 
   private final Path root;
   private final Path copiesDirectory;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final ConflictCopyIndex records;
 
-  ConflictCopies(Path root, DiskWriteObserver steps) {
+  ConflictCopies(Path root, DiskWriteObserver writeObserver) {
     Path own = root.resolve(TreeRules.METADATA_DIRECTORY);
     this.root = root;
     this.copiesDirectory = own.resolve("aside");
-    this.steps = steps;
-    this.records = new ConflictCopyIndex(own, steps);
+    this.writeObserver = writeObserver;
+    this.records = new ConflictCopyIndex(own, writeObserver);
   }
 
   /**
@@ -67,7 +67,7 @@ final class ConflictCopies {
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
-      steps.beforeWrite("keep " + path);
+      writeObserver.beforeWrite("keep " + path);
       Path unused = Files.createLink(to, file);
     }
     records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
@@ -82,15 +82,15 @@ final class ConflictCopies {
     Path to = chooseCopyPath(file, path, version);
     records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
     sync();
-    steps.beforeWrite("move away " + path);
+    writeObserver.beforeWrite("move away " + path);
     Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
   }
 
   /**
    * Records overwritten changes that have no content to save, such as deletions and mode changes
-   * (see {@link UndoneChanges#find}). The caller must call {@link #sync} afterwards.
+   * (see {@link UndoneChanges#findUndone}). The caller must call {@link #sync} afterwards.
    */
-  void reportUndone(Map<String, String> states, Cause cause, long base, long version)
+  void recordUndoneChanges(Map<String, String> states, Cause cause, long base, long version)
       throws IOException {
     for (Map.Entry<String, String> each : states.entrySet()) {
       records.add(new DisplacedEdit(each.getKey(), "", cause, base, version, each.getValue()));
@@ -99,7 +99,7 @@ final class ConflictCopies {
 
   /**
    * Describes the owner and mode of a path on disk, or that it does not exist, in the format of
-   * {@link UndoneChanges#state}.
+   * {@link UndoneChanges#describeState}.
    */
   static String stateOf(Path file) throws IOException {
     if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -107,7 +107,7 @@ final class ConflictCopies {
     }
     PosixFileAttributes attributes =
         Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-    return UndoneChanges.state(
+    return UndoneChanges.describeState(
         attributes.isSymbolicLink(),
         FileStat.of(file).permissions(),
         attributes.owner().getName(),
@@ -191,7 +191,7 @@ final class ConflictCopies {
    *
    * @return false if some could not be cleared yet, so that the call must be repeated
    */
-  boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+  boolean deleteCopiesContainedIn(long version, Manifest proven) throws IOException {
     Map<String, TreeEntry> entries = proven.byPath();
     List<DisplacedEdit> redundant = new ArrayList<>();
     List<DisplacedEdit> redone = new ArrayList<>();
@@ -200,7 +200,7 @@ final class ConflictCopies {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.base()
-          && each.undone().equals(UndoneChanges.state(entry))) {
+          && each.undone().equals(UndoneChanges.describeState(entry))) {
         // The version repeats a change that was undone earlier. Stop reporting that change only if
         // the file on disk also has it, because an unpublished edit could undo it again.
         if (each.undone().equals(stateOf(root.resolve(each.path())))) {
@@ -294,7 +294,7 @@ final class ConflictCopies {
     } catch (NoSuchFileException e) {
       return List.of();
     }
-    found.sort(Comparator.comparingLong(ConflictCopies::version).reversed());
+    found.sort(Comparator.comparingLong(ConflictCopies::parseVersion).reversed());
     return found;
   }
 
@@ -302,7 +302,7 @@ final class ConflictCopies {
     return each.getFileName().toString().matches("[0-9]{1,18}");
   }
 
-  private static long version(Path each) {
+  private static long parseVersion(Path each) {
     return Long.parseLong(each.getFileName().toString());
   }
 
@@ -315,10 +315,10 @@ final class ConflictCopies {
     records.all().forEach(each -> reported.add(each.version()));
     List<Path> found =
         listVersionDirectories().stream()
-            .filter(each -> !reported.contains(version(each)))
+            .filter(each -> !reported.contains(parseVersion(each)))
             .toList();
     for (Path each : found.subList(Math.min(maxDirectories, found.size()), found.size())) {
-      steps.beforeWrite("forget " + each.getFileName());
+      writeObserver.beforeWrite("forget " + each.getFileName());
       log.warn(
           "Deleting the old conflict copies in {}, because the number of conflict copy directories"
               + " exceeds the file set's 'keep' setting.",

@@ -31,14 +31,14 @@ final class ConflictCopyIndex {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyIndex.class);
 
   private final Path file;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final Map<String, DisplacedEdit> byCopy = new LinkedHashMap<>();
   private @Nullable FileStat loadedStat;
   private boolean dirty;
 
-  ConflictCopyIndex(Path metadataDirectory, DiskWriteObserver steps) {
+  ConflictCopyIndex(Path metadataDirectory, DiskWriteObserver writeObserver) {
     this.file = metadataDirectory.resolve("displaced");
-    this.steps = steps;
+    this.writeObserver = writeObserver;
   }
 
   /** Returns the records, the oldest first. */
@@ -93,7 +93,7 @@ final class ConflictCopyIndex {
       }
     }
     Path next = file.resolveSibling("displaced.new");
-    steps.beforeWrite("write displaced");
+    writeObserver.beforeWrite("write displaced");
     AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
     // Syncing the whole file system also makes the hard links of the conflict copies durable.
     NativeFiles.syncFileSystem(file);

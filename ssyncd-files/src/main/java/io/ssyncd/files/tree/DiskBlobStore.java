@@ -67,12 +67,12 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public List<Hash> findMissing(Collection<Hash> hashes) {
-    Map<Path, Boolean> there = new HashMap<>();
+    Map<Path, Boolean> existsByFile = new HashMap<>();
     List<Hash> missing = new ArrayList<>();
     for (Hash hash : hashes) {
       throttle.yieldIfBusy();
-      BlobLocation place = find(hash);
-      if (place == null || !there.computeIfAbsent(place.file(), Files::exists)) {
+      BlobLocation location = find(hash);
+      if (location == null || !existsByFile.computeIfAbsent(location.file(), Files::exists)) {
         missing.add(hash);
       }
     }
@@ -81,8 +81,8 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public long size(Hash hash) {
-    BlobLocation place = find(hash);
-    return place != null && Files.exists(place.file()) ? place.length() : -1;
+    BlobLocation location = find(hash);
+    return location != null && Files.exists(location.file()) ? location.length() : -1;
   }
 
   private @Nullable BlobLocation find(Hash hash) {
@@ -211,8 +211,8 @@ public final class DiskBlobStore implements BlobStore {
   @Override
   public byte[] read(Hash hash, long offset, int maxBytes) throws IOException {
     throttle.yieldIfBusy();
-    BlobLocation place = find(hash);
-    byte[] buffer = new byte[place == null ? 0 : (int) Math.min(maxBytes, place.length())];
+    BlobLocation location = find(hash);
+    byte[] buffer = new byte[location == null ? 0 : (int) Math.min(maxBytes, location.length())];
     try (InputStream from = files.open(hash, offset)) {
       int length = from.readNBytes(buffer, 0, buffer.length);
       return length == buffer.length ? buffer : Arrays.copyOf(buffer, length);

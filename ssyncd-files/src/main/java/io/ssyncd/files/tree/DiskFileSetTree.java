@@ -57,10 +57,10 @@ public final class DiskFileSetTree implements LocalTree {
   private final DiskWriteObserver writeObserver;
   private final Path metadataDirectory;
   private final FileSetExcludeRules excludes;
-  private final FileSetScanner reader;
+  private final FileSetScanner scanner;
   private final FileSetWatcher watch;
-  private final PublishableTreeBuilder snapshots;
-  private final FileSetCommandRunner programs;
+  private final PublishableTreeBuilder treeBuilder;
+  private final FileSetCommandRunner commandRunner;
   private final ConflictCopies conflictCopies;
   private final FileSetVersionMarkers markers;
   private final JournaledTreeSwitcher installer;
@@ -87,15 +87,16 @@ public final class DiskFileSetTree implements LocalTree {
     this.writeObserver = writeObserver;
     this.metadataDirectory = set.path().resolve(TreeRules.METADATA_DIRECTORY);
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
-    this.reader = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
+    this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
     this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
-    this.snapshots = new PublishableTreeBuilder(set.path(), watch, new FileContentCollector(blobs));
-    this.programs = new FileSetCommandRunner(set);
+    this.treeBuilder =
+        new PublishableTreeBuilder(set.path(), watch, new FileContentCollector(blobs));
+    this.commandRunner = new FileSetCommandRunner(set);
     this.conflictCopies = new ConflictCopies(set.path(), writeObserver);
     this.markers = new FileSetVersionMarkers(set.path(), metadataDirectory, writeObserver);
     this.installer =
         new JournaledTreeSwitcher(
-            set, metadataDirectory, reader, blobs, markers, conflictCopies, writeObserver);
+            set, metadataDirectory, scanner, blobs, markers, conflictCopies, writeObserver);
   }
 
   @Override
@@ -115,7 +116,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public long millisUntilScanDue() {
-    return watch.dueInMs();
+    return watch.millisUntilScanDue();
   }
 
   @Override
@@ -137,23 +138,23 @@ public final class DiskFileSetTree implements LocalTree {
    * Returns when a path last changed, so that tests can wait for inotify events. See {@link
    * EditDebouncer#lastChangeNanos}.
    */
-  long changedNanos(String path) {
+  long lastChangeNanos(String path) {
     watch.processEvents();
     return watch.debouncer().lastChangeNanos(path);
   }
 
   @Override
   public Manifest read() throws IOException, RefusedException {
-    return snapshot().manifest();
+    return capturePublishableTree().manifest();
   }
 
-  private PublishableTree snapshot() throws IOException, RefusedException {
-    return snapshots.captureNow(scanDirectory(ScanDepth.CHANGED_FILES), markers.live());
+  private PublishableTree capturePublishableTree() throws IOException, RefusedException {
+    return treeBuilder.captureNow(scanDirectory(ScanDepth.CHANGED_FILES), markers.liveMarker());
   }
 
   @Override
   public List<WithheldPath> withheldPaths() {
-    return snapshots.withheld();
+    return treeBuilder.withheldPaths();
   }
 
   @Override
@@ -164,7 +165,7 @@ public final class DiskFileSetTree implements LocalTree {
   private FileSetScanResult scanDirectory(ScanDepth depth) throws IOException, RefusedException {
     installer.recoverInterruptedSwitch();
     lastScan = null;
-    FileSetScanResult now = reader.scan(depth, markers.live().abandoned());
+    FileSetScanResult now = scanner.scan(depth, markers.liveMarker().abandoned());
     lastScan = now;
     installer.recordLocalEdits(now);
     return now;
@@ -173,26 +174,31 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public void recordEditHistory() throws IOException, RefusedException {
     if (watch.mayHaveChanged() && liveVersion() != 0) {
-      installer.recordLocalEdits(reader.scan(ScanDepth.CHANGED_FILES, markers.live().abandoned()));
+      installer.recordLocalEdits(
+          scanner.scan(ScanDepth.CHANGED_FILES, markers.liveMarker().abandoned()));
     }
   }
 
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
-    return snapshots.scan(() -> scanDirectory(depth), markers::live).manifest();
+    return treeBuilder.scan(() -> scanDirectory(depth), markers::liveMarker).manifest();
   }
 
   @Override
-  public Manifest collect(Manifest before, boolean force) throws IOException, RefusedException {
-    PublishableTree collected = collectLive(snapshot(), before, force);
-    omitted = collected.withheld();
+  public Manifest prepareForPublishing(Manifest before, boolean force)
+      throws IOException, RefusedException {
+    PublishableTree collected = storeAndCheckLiveDirectory(capturePublishableTree(), before, force);
+    omitted = collected.withheldPaths();
     return collected.manifest();
   }
 
   @Override
-  public Manifest collectScanned(Manifest before) throws IOException, RefusedException {
-    PublishableTree last = snapshots.lastScanIfCurrent(liveVersion());
-    return collectLive(last == null ? snapshot() : last, before, /* force= */ false).manifest();
+  public Manifest prepareLastScanForPublishing(Manifest before)
+      throws IOException, RefusedException {
+    PublishableTree last = treeBuilder.lastScanIfCurrent(liveVersion());
+    return storeAndCheckLiveDirectory(
+            last == null ? capturePublishableTree() : last, before, /* force= */ false)
+        .manifest();
   }
 
   /** Returns the last scan if no change has been reported since; otherwise null. */
@@ -200,20 +206,20 @@ public final class DiskFileSetTree implements LocalTree {
     return watch.mayHaveChanged() ? null : lastScan;
   }
 
-  private PublishableTree collectLive(PublishableTree read, Manifest before, boolean force)
-      throws IOException, RefusedException {
+  private PublishableTree storeAndCheckLiveDirectory(
+      PublishableTree read, Manifest before, boolean force) throws IOException, RefusedException {
     conflictCopies.checkCapacity();
     if (!force) {
       FileContentCollector.rejectMassDeletion(excludes.selectedEntries(before), read.manifest());
     }
-    PublishableTree stored = snapshots.store(read);
+    PublishableTree stored = treeBuilder.storeContents(read);
     runCheckCommand(stored.manifest());
     lastCheckedManifest = stored.manifest();
     return stored;
   }
 
   @Override
-  public Manifest collect(Path from, Manifest before, boolean force)
+  public Manifest prepareForPublishing(Path from, Manifest before, boolean force)
       throws IOException, RefusedException {
     Manifest next =
         new FileSetScanner(from, set.path(), excludes, blobs.throttle)
@@ -236,7 +242,7 @@ public final class DiskFileSetTree implements LocalTree {
    */
   private void runCheckCommand(Manifest next) throws IOException, RefusedException {
     lastCheckedManifest = null;
-    if (programs.hasCheckCommand()) {
+    if (commandRunner.hasCheckCommand()) {
       stage(CANDIDATE_VERSION, next);
       unstage(CANDIDATE_VERSION);
     }
@@ -245,7 +251,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest storeLiveVersion() throws IOException, RefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
-    Manifest version = markers.live().manifest();
+    Manifest version = markers.liveMarker().manifest();
     new FileContentCollector(blobs).storeMissingContents(set.path(), version, now);
     return version;
   }
@@ -260,13 +266,13 @@ public final class DiskFileSetTree implements LocalTree {
       // nothing needs staging.
       return;
     }
-    TreeRules.check(next.entries());
+    TreeRules.validateEntries(next.entries());
     Manifest selected = excludes.selectedEntries(next);
     TreeRules.checkLinks(selected.entries(), set.path().toString());
     FileSetScanner.checkNames(selected);
     FileSetScanResult live = lastScanIfCurrent();
     if (live == null) {
-      live = reader.scan(ScanDepth.CHANGED_FILES, markers.live().abandoned());
+      live = scanner.scan(ScanDepth.CHANGED_FILES, markers.liveMarker().abandoned());
     }
     live.checkReplaceable();
     installer.recordLocalEdits(live);
@@ -275,10 +281,10 @@ public final class DiskFileSetTree implements LocalTree {
     }
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();
-    new FileOwnerResolver().check(selected, metadataDirectory);
+    new FileOwnerResolver().checkOwnersResolve(selected, metadataDirectory);
     StagedTree staged = stagedTree(version);
     try {
-      staged.stageAndCheck(selected, live, programs, done);
+      staged.stageAndCheck(selected, live, commandRunner, done);
       blobs.sync();
       NativeFiles.syncFileSystem(metadataDirectory);
     } catch (IOException | RefusedException e) {
@@ -297,7 +303,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean switchTo(
+  public boolean installVersion(
       long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException {
     // A switch that discards edits must scan again, to find edits that inotify did not report.
@@ -318,7 +324,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public long resumeInterruptedSwitch() throws IOException {
+  public long resumeInterruptedInstall() throws IOException {
     if (markers.isSwitchInProgress()) {
       lastScan = null;
       try {
@@ -330,22 +336,22 @@ public final class DiskFileSetTree implements LocalTree {
             e.toString());
       }
     }
-    return markers.live().version();
+    return markers.liveMarker().version();
   }
 
   @Override
-  public void markPublished(long version, Manifest ours) throws IOException {
+  public void markPublished(long version, Manifest publishedManifest) throws IOException {
     FileSetScanResult last = lastScanIfCurrent();
     lastScan = null;
-    installer.markInstalled(version, ours, last);
+    installer.markInstalled(version, publishedManifest, last);
   }
 
   @Override
   public void reload() throws IOException, RefusedException {
-    if (programs.hasCheckCommand() || !set.reload().isEmpty()) {
+    if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
       checkEdits();
     }
-    programs.reload();
+    commandRunner.runReload();
   }
 
   /**
@@ -358,10 +364,10 @@ public final class DiskFileSetTree implements LocalTree {
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
         now.tolerateStickyBits();
-        PublishableTree snapshot = snapshots.captureNow(now, markers.live());
-        if (!programs.hasCheckCommand()
+        PublishableTree snapshot = treeBuilder.captureNow(now, markers.liveMarker());
+        if (!commandRunner.hasCheckCommand()
             || !hasEdits(Manifest.of(now.entries.values()))
-            || (passed != null && !snapshots.hasEditsBetween(passed, now))) {
+            || (passed != null && !treeBuilder.hasEditsBetween(passed, now))) {
           return;
         }
         if (checks == MAX_CHECKS) {
@@ -371,7 +377,8 @@ public final class DiskFileSetTree implements LocalTree {
               set.name());
           return;
         }
-        runCheckCommand(snapshots.storeWithWithheld(snapshot, now, markers.live()));
+        runCheckCommand(
+            treeBuilder.storeContentsIncludingWithheld(snapshot, now, markers.liveMarker()));
         passed = now;
       }
     } catch (RefusedException e) {
@@ -379,7 +386,7 @@ public final class DiskFileSetTree implements LocalTree {
         // The file set's directory is missing, so the failure is not caused by local edits.
         throw e;
       }
-      if (programs.hasCheckCommand() || e.reason() == RefusedException.Reason.BUSY) {
+      if (commandRunner.hasCheckCommand() || e.reason() == RefusedException.Reason.BUSY) {
         throw new EditsRefusedException(e);
       }
       log.debug(
@@ -390,14 +397,16 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   private boolean hasEdits(Manifest now) throws IOException {
-    return !ManifestCodec.digest(now)
-        .equals(ManifestCodec.digest(excludes.selectedEntries(markers.live().manifest())));
+    return !ManifestCodec.digestIgnoringTimes(now)
+        .equals(
+            ManifestCodec.digestIgnoringTimes(
+                excludes.selectedEntries(markers.liveMarker().manifest())));
   }
 
   @Override
   public long liveVersion() {
     try {
-      return markers.isSwitchInProgress() ? 0 : markers.live().version();
+      return markers.isSwitchInProgress() ? 0 : markers.liveMarker().version();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -418,13 +427,13 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean releaseCopiesIn(long version, Manifest proven) throws IOException {
+  public boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException {
     // During an interrupted switch, a conflict copy may still be a hard link to the live file.
-    return !markers.isSwitchInProgress() && conflictCopies.releaseCopiesIn(version, proven);
+    return !markers.isSwitchInProgress() && conflictCopies.deleteCopiesContainedIn(version, proven);
   }
 
   @Override
-  public void dismiss() throws IOException {
+  public void dismissConflictCopies() throws IOException {
     installer.ensureMetadataDirectory();
     conflictCopies.dismiss();
   }

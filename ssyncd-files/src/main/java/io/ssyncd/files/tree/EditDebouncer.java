@@ -46,7 +46,7 @@ final class EditDebouncer {
   private boolean eventsLost;
   private long lostNanos;
   private boolean holding;
-  private long heldNanos;
+  private long holdStartNanos;
   private long scannedNanos;
   private boolean forced;
 
@@ -54,7 +54,7 @@ final class EditDebouncer {
    * Whether files have kept changing without a quiet period since the wait for a quiet period last
    * timed out.
    */
-  private boolean churning;
+  private boolean continuouslyChanging;
 
   EditDebouncer(Duration settle, LongSupplier nanoClock) {
     this.settle = settle;
@@ -89,7 +89,7 @@ final class EditDebouncer {
   void startHold() {
     if (!holding) {
       holding = true;
-      heldNanos = nanoClock.getAsLong();
+      holdStartNanos = nanoClock.getAsLong();
     }
   }
 
@@ -101,9 +101,9 @@ final class EditDebouncer {
    * Returns the time until a scan is due regardless of events. Continuously changing paths are
    * polled, because no event reports that a file was closed.
    */
-  long dueInNanos(long now) {
+  long nanosUntilScanDue(long now) {
     if (holding) {
-      return limitNanos - (now - heldNanos);
+      return limitNanos - (now - holdStartNanos);
     }
     return unstablePaths.isEmpty() ? Long.MAX_VALUE : limitNanos / 2 - (now - scannedNanos);
   }
@@ -112,18 +112,18 @@ final class EditDebouncer {
     scannedNanos = nanoClock.getAsLong();
     lastChangeNanos.values().removeIf(at -> scannedNanos - at >= settle.toNanos());
     eventsLost &= scannedNanos - lostNanos < settle.toNanos();
-    forced = holding && scannedNanos - heldNanos >= limitNanos;
-    churning = forced || (churning && !quiet);
+    forced = holding && scannedNanos - holdStartNanos >= limitNanos;
+    continuouslyChanging = forced || (continuouslyChanging && !quiet);
     holding &= !forced;
   }
 
   /** Returns whether the last scan must be published although files are still changing. */
-  boolean isForced() {
+  boolean isScanForced() {
     return forced;
   }
 
   boolean isContinuouslyChanging() {
-    return churning;
+    return continuouslyChanging;
   }
 
   private boolean isUnstable(String path) {
@@ -134,8 +134,8 @@ final class EditDebouncer {
    * Returns whether a changing path has delayed other edits for long enough, so that they may be
    * published without it.
    */
-  boolean mayWithhold(String path) {
-    return churning || isUnstable(path);
+  boolean mayPublishWithout(String path) {
+    return continuouslyChanging || isUnstable(path);
   }
 
   /**
@@ -143,15 +143,15 @@ final class EditDebouncer {
    * {@code settle} setting does not extend this wait, because the leader rolls back a version whose
    * reload is late.
    */
-  boolean mayOmit(String path) {
-    return mayWithhold(path)
-        || (holding && nanoClock.getAsLong() - heldNanos >= MIN_HOLD_LIMIT.toNanos());
+  boolean mayProceedWithout(String path) {
+    return mayPublishWithout(path)
+        || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
 
   /** Returns the paths that a scan leaves unpublished because they have just changed. */
   Set<String> changingPaths(FileSetScanResult found, Manifest base) {
     Set<String> changing = recentlyDeletedPaths(found, base);
-    if (churning || !unstablePaths.isEmpty()) {
+    if (continuouslyChanging || !unstablePaths.isEmpty()) {
       Set<String> published = base.byPath().keySet();
       for (TreeEntry entry : found.entries.values()) {
         String path = entry.path();
@@ -161,7 +161,7 @@ final class EditDebouncer {
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
                 : lastChangeNanos.containsKey(path) || found.changedWithin(path, settle);
-        if (changed && mayWithhold(path)) {
+        if (changed && mayPublishWithout(path)) {
           changing.add(path);
         }
       }
@@ -172,11 +172,11 @@ final class EditDebouncer {
   /** Returns the published paths that are missing, but may be between a deletion and a rewrite. */
   Set<String> recentlyDeletedPaths(FileSetScanResult found, Manifest base) {
     Set<String> deleted = new HashSet<>();
-    if (churning || !unstablePaths.isEmpty()) {
+    if (continuouslyChanging || !unstablePaths.isEmpty()) {
       for (TreeEntry entry : base.entries()) {
         String path = entry.path();
         if (!found.entries.containsKey(path)
-            && mayWithhold(path)
+            && mayPublishWithout(path)
             && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
           deleted.add(path);
         }

@@ -42,7 +42,8 @@ final class FileOwnerResolver {
    * @param probeDirectory a directory in which to create a test file
    * @throws RefusedException if an owner or group is unknown or has another name
    */
-  void check(Manifest manifest, Path probeDirectory) throws IOException, RefusedException {
+  void checkOwnersResolve(Manifest manifest, Path probeDirectory)
+      throws IOException, RefusedException {
     requireOwnersExist(manifest);
     Path probe = probeDirectory.resolve("owner");
     OwnFiles.create(probe).close();
@@ -77,8 +78,8 @@ final class FileOwnerResolver {
   private void requireOwnersExist(Manifest manifest) throws IOException, RefusedException {
     for (TreeEntry entry : manifest.entries()) {
       try {
-        UserPrincipal unused = user(entry.owner());
-        unused = group(entry.group());
+        UserPrincipal unused = lookUpUser(entry.owner());
+        unused = lookUpGroup(entry.group());
       } catch (UserPrincipalNotFoundException e) {
         throw new RefusedException(
             Reason.OWNER,
@@ -91,7 +92,7 @@ final class FileOwnerResolver {
     }
   }
 
-  private UserPrincipal user(String name) throws IOException {
+  private UserPrincipal lookUpUser(String name) throws IOException {
     UserPrincipal user = users.get(name);
     if (user == null) {
       user = LOOKUP_SERVICE.lookupPrincipalByName(name);
@@ -100,7 +101,7 @@ final class FileOwnerResolver {
     return user;
   }
 
-  private GroupPrincipal group(String name) throws IOException {
+  private GroupPrincipal lookUpGroup(String name) throws IOException {
     GroupPrincipal group = groups.get(name);
     if (group == null) {
       group = LOOKUP_SERVICE.lookupPrincipalByGroupName(name);
@@ -120,8 +121,8 @@ final class FileOwnerResolver {
   }
 
   void setOwner(PosixFileAttributeView view, TreeEntry entry) throws IOException {
-    view.setOwner(user(entry.owner()));
-    view.setGroup(group(entry.group()));
+    view.setOwner(lookUpUser(entry.owner()));
+    view.setGroup(lookUpGroup(entry.group()));
   }
 
   static Set<PosixFilePermission> permissions(int mode) {

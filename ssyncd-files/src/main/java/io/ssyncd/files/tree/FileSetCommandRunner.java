@@ -50,7 +50,7 @@ final class FileSetCommandRunner {
    * Runs the check command with the staged directory mounted at the live path. Other processes do
    * not see that mount.
    */
-  void check(Path staged) throws RefusedException {
+  void runCheck(Path staged) throws RefusedException {
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -68,7 +68,7 @@ final class FileSetCommandRunner {
     run(Reason.CHECK, set.check(), command, CHECK_TIMEOUT);
   }
 
-  void reload() throws RefusedException {
+  void runReload() throws RefusedException {
     run(Reason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
   }
 

@@ -182,7 +182,7 @@ final class FileSetScanResult {
     }
     if (manifest == null) {
       Manifest all = Manifest.of(entries.values());
-      TreeRules.check(all.entries());
+      TreeRules.validateEntries(all.entries());
       manifest = all;
     }
     return manifest;

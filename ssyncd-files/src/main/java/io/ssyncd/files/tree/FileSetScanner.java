@@ -223,7 +223,7 @@ final class FileSetScanner {
           path,
           "links to " + target + ", which is outside the file set. Remove or exclude the link");
     } else {
-      found.add(entry(Type.LINK, file, path, stat, null, target), stat);
+      found.add(createEntry(Type.LINK, file, path, stat, null, target), stat);
     }
   }
 
@@ -251,7 +251,7 @@ final class FileSetScanner {
     }
     // Read the directory's attributes first, because it may be deleted while its contents are
     // scanned.
-    TreeEntry entry = entry(Type.DIRECTORY, file, path, stat, null, null);
+    TreeEntry entry = createEntry(Type.DIRECTORY, file, path, stat, null, null);
     boolean hasAcl = PosixAcls.hasAccessAcl(file);
     int before = found.entries.size();
     try (SecureDirectoryStream<Path> inner =
@@ -293,7 +293,8 @@ final class FileSetScanner {
         throttle.yieldIfBusy();
       }
     }
-    TreeEntry entry = entry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
+    TreeEntry entry =
+        createEntry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
     if (PosixAcls.hasAccessAcl(file)) {
       found.withheld.put(path, Cause.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
@@ -304,7 +305,7 @@ final class FileSetScanner {
     found.add(entry, stat);
   }
 
-  private TreeEntry entry(
+  private TreeEntry createEntry(
       Type type,
       Path file,
       String path,
@@ -326,11 +327,12 @@ final class FileSetScanner {
   }
 
   /** Returns the name of a user or group ID. Each ID is looked up only once per scan. */
-  private String principalName(Map<Integer, String> names, String what, int id, Path file)
+  private String principalName(Map<Integer, String> names, String attributeName, int id, Path file)
       throws IOException {
     String name = names.get(id);
     if (name == null) {
-      Object principal = Files.getAttribute(file, "unix:" + what, LinkOption.NOFOLLOW_LINKS);
+      Object principal =
+          Files.getAttribute(file, "unix:" + attributeName, LinkOption.NOFOLLOW_LINKS);
       name = ((Principal) principal).getName();
       names.put(id, name);
     }

@@ -56,7 +56,7 @@ record FileSetVersionMarker(long version, Set<String> abandoned, Manifest manife
   }
 
   /** Writes the marker file atomically and durably. */
-  void write(Path file, DiskWriteObserver steps) throws IOException {
+  void write(Path file, DiskWriteObserver writeObserver) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {
       out.writeLong(version);
@@ -67,13 +67,13 @@ record FileSetVersionMarker(long version, Set<String> abandoned, Manifest manife
       out.write(ManifestCodec.encode(manifest));
     }
     Path next = file.resolveSibling(file.getFileName() + ".new");
-    steps.beforeWrite("write " + next.getFileName());
+    writeObserver.beforeWrite("write " + next.getFileName());
     AtomicFile.replace(
         file,
         next,
         bytes.toByteArray(),
         AtomicFile.Sync.CONTENT,
-        () -> steps.beforeWrite("write " + file.getFileName()));
+        () -> writeObserver.beforeWrite("write " + file.getFileName()));
     NativeFiles.syncFileSystem(file);
   }
 }

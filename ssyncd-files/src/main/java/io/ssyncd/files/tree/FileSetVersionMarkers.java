@@ -20,7 +20,7 @@ final class FileSetVersionMarkers {
   private final Path root;
   private final Path liveFile;
   private final Path journalFile;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private FileSetVersionMarker live = FileSetVersionMarker.NONE;
   private @Nullable FileStat liveStat;
   private @Nullable Object lastMountId;
@@ -33,22 +33,22 @@ final class FileSetVersionMarkers {
 
   private String cachedMountId = "";
 
-  FileSetVersionMarkers(Path root, Path metadataDirectory, DiskWriteObserver steps) {
+  FileSetVersionMarkers(Path root, Path metadataDirectory, DiskWriteObserver writeObserver) {
     this.root = root;
     this.liveFile = metadataDirectory.resolve("live");
     this.journalFile = metadataDirectory.resolve("journal");
-    this.steps = steps;
+    this.writeObserver = writeObserver;
   }
 
   /**
    * Returns the marker of the installed version, and reads it again if another disk has been
    * mounted. If the directory is missing, returns the last known marker.
    */
-  FileSetVersionMarker live() throws IOException {
+  FileSetVersionMarker liveMarker() throws IOException {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
     if (!same || live.version() == 0 && hasLiveFileChanged()) {
-      liveStat = stat();
+      liveStat = statLiveMarkerFile();
       live =
           liveStat == null
               ? FileSetVersionMarker.NONE
@@ -75,7 +75,7 @@ final class FileSetVersionMarkers {
     }
   }
 
-  private @Nullable FileStat stat() throws IOException {
+  private @Nullable FileStat statLiveMarkerFile() throws IOException {
     try {
       return FileStat.of(liveFile);
     } catch (NoSuchFileException e) {
@@ -84,7 +84,7 @@ final class FileSetVersionMarkers {
   }
 
   private boolean hasLiveFileChanged() throws IOException {
-    return !Objects.equals(stat(), liveStat);
+    return !Objects.equals(statLiveMarkerFile(), liveStat);
   }
 
   /**
@@ -92,7 +92,7 @@ final class FileSetVersionMarkers {
    * exists.
    */
   boolean isLiveMarkerLost() throws IOException {
-    return live().version() != 0 && hasLiveFileChanged() && Files.isDirectory(root);
+    return liveMarker().version() != 0 && hasLiveFileChanged() && Files.isDirectory(root);
   }
 
   /** Rewrites the marker file of the installed version from memory. */
@@ -101,9 +101,9 @@ final class FileSetVersionMarkers {
   }
 
   private void write(FileSetVersionMarker next) throws IOException {
-    next.write(liveFile, steps);
+    next.write(liveFile, writeObserver);
     live = next;
-    liveStat = stat();
+    liveStat = statLiveMarkerFile();
     lastMountId = currentMountId();
   }
 
@@ -119,7 +119,7 @@ final class FileSetVersionMarkers {
    * Returns the target of an unfinished version switch, if any. The target may equal the installed
    * version.
    */
-  Optional<FileSetVersionMarker> journal() throws IOException {
+  Optional<FileSetVersionMarker> journalMarker() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
     }
@@ -135,12 +135,12 @@ final class FileSetVersionMarkers {
   }
 
   void beginSwitch(FileSetVersionMarker next) throws IOException {
-    next.write(journalFile, steps);
+    next.write(journalFile, writeObserver);
   }
 
   void finishSwitch(FileSetVersionMarker next) throws IOException {
     write(next);
-    steps.beforeWrite("end the journal");
+    writeObserver.beforeWrite("end the journal");
     Files.deleteIfExists(journalFile);
   }
 }

@@ -54,7 +54,7 @@ final class FileSetWatcher implements Closeable {
   private final Queue<WatchKey> signalledKeys = new ConcurrentLinkedQueue<>();
   private Set<WatchKey> keys = new HashSet<>();
   private @Nullable Object directoryKey;
-  private volatile boolean complete;
+  private volatile boolean fullyWatched;
   private boolean changed = true;
   private long changedNanos;
   private long scannedNanos;
@@ -114,7 +114,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isScanDue() {
     processEvents();
-    return dueInNanos(nanoClock.getAsLong()) <= 0;
+    return nanosUntilScanDue(nanoClock.getAsLong()) <= 0;
   }
 
   /**
@@ -123,7 +123,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean mayHaveChanged() {
     processEvents();
-    return changed || unstablePathChanged || !complete;
+    return changed || unstablePathChanged || !fullyWatched;
   }
 
   /**
@@ -132,7 +132,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isSettled() {
     processEvents();
-    return debouncer.isForced() || (!awaitsOpenFile && isQuiet());
+    return debouncer.isScanForced() || (!awaitsOpenFile && isQuiet());
   }
 
   private boolean isQuiet() {
@@ -145,7 +145,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isScanCurrent() {
     processEvents();
-    return debouncer.isForced() || (!changed && complete);
+    return debouncer.isScanForced() || (!changed && fullyWatched);
   }
 
   EditDebouncer debouncer() {
@@ -171,22 +171,23 @@ final class FileSetWatcher implements Closeable {
     }
   }
 
-  private long dueInNanos(long now) {
+  private long nanosUntilScanDue(long now) {
     long periodic =
-        (complete ? WATCHED_SCAN_INTERVAL : UNWATCHED_SCAN_INTERVAL).toNanos()
+        (fullyWatched ? WATCHED_SCAN_INTERVAL : UNWATCHED_SCAN_INTERVAL).toNanos()
             - (now - scannedNanos);
-    long anyway = Math.min(periodic, debouncer.dueInNanos(now));
+    long unconditionalNanos = Math.min(periodic, debouncer.nanosUntilScanDue(now));
     return changed
-        ? Math.min(anyway, scanDelay.current().toNanos() - (now - changedNanos))
-        : anyway;
+        ? Math.min(unconditionalNanos, scanDelay.current().toNanos() - (now - changedNanos))
+        : unconditionalNanos;
   }
 
   /**
    * Returns the milliseconds until the next scan is due, assuming that no further event arrives.
    */
-  long dueInMs() {
+  long millisUntilScanDue() {
     return Math.max(
-        0, Duration.ofNanos(dueInNanos(nanoClock.getAsLong())).plusNanos(999_999).toMillis());
+        0,
+        Duration.ofNanos(nanosUntilScanDue(nanoClock.getAsLong())).plusNanos(999_999).toMillis());
   }
 
   /** Starts a background thread that runs the callback whenever inotify events are pending. */
@@ -291,7 +292,7 @@ final class FileSetWatcher implements Closeable {
       }
     } catch (IOException e) {
       all = false;
-      if (complete || keys.isEmpty()) {
+      if (fullyWatched || keys.isEmpty()) {
         log.warn(
             "Cannot watch all directories below {} with inotify, so they are scanned more often:"
                 + " {}",
@@ -305,7 +306,7 @@ final class FileSetWatcher implements Closeable {
     keys.removeAll(next);
     keys.forEach(WatchKey::cancel);
     keys = next;
-    complete = all;
+    fullyWatched = all;
   }
 
   private void watch(WatchService by, Path directory, Set<WatchKey> to) throws IOException {
@@ -355,7 +356,7 @@ final class FileSetWatcher implements Closeable {
   }
 
   boolean isFullyWatched() {
-    return complete;
+    return fullyWatched;
   }
 
   long overflowCount() {

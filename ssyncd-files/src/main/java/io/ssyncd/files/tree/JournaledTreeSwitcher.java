@@ -36,29 +36,29 @@ final class JournaledTreeSwitcher {
 
   private final FileSet set;
   private final Path metadataDirectory;
-  private final FileSetScanner reader;
+  private final FileSetScanner scanner;
   private final DiskBlobStore blobs;
   private final FileSetVersionMarkers markers;
   private final ConflictCopies conflictCopies;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final Path planFile;
   private final EditHistory history = new EditHistory();
 
   JournaledTreeSwitcher(
       FileSet set,
       Path metadataDirectory,
-      FileSetScanner reader,
+      FileSetScanner scanner,
       DiskBlobStore blobs,
       FileSetVersionMarkers markers,
       ConflictCopies conflictCopies,
-      DiskWriteObserver steps) {
+      DiskWriteObserver writeObserver) {
     this.set = set;
     this.metadataDirectory = metadataDirectory;
-    this.reader = reader;
+    this.scanner = scanner;
     this.blobs = blobs;
     this.markers = markers;
     this.conflictCopies = conflictCopies;
-    this.steps = steps;
+    this.writeObserver = writeObserver;
     this.planFile = metadataDirectory.resolve("plan");
   }
 
@@ -82,7 +82,7 @@ final class JournaledTreeSwitcher {
   /** Records the local edits that a scan found, unless a version switch is in progress. */
   void recordLocalEdits(FileSetScanResult found) throws IOException {
     if (!markers.isSwitchInProgress()) {
-      history.observe(markers.live().manifest().byPath(), found.entries);
+      history.observe(markers.liveMarker().manifest().byPath(), found.entries);
     }
   }
 
@@ -95,27 +95,27 @@ final class JournaledTreeSwitcher {
    */
   boolean switchTo(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
       throws IOException {
-    FileSetVersionMarker held = markers.live();
-    FileSetVersionMarker unfinished = markers.journal().orElse(null);
+    FileSetVersionMarker installed = markers.liveMarker();
+    FileSetVersionMarker unfinished = markers.journalMarker().orElse(null);
     FileSetVersionMarker target =
-        new FileSetVersionMarker(requested.version(), held.abandoned(), next);
+        new FileSetVersionMarker(requested.version(), installed.abandoned(), next);
     FileSetScanResult live = found == null ? scan(target) : found;
     recordLocalEdits(live);
     Cause cause = requested.cause();
     if (cause.keepsNonConflictingEdits()) {
-      if (held.version() == 0) {
+      if (installed.version() == 0) {
         cause = Cause.FIRST_VERSION;
       } else if (unfinished != null) {
         // Do not merge, because the files of the interrupted switch would be mistaken for local
         // edits.
         cause = Cause.INTERRUPTED;
-      } else if (isEmptied(held, live)) {
+      } else if (isEmptied(installed, live)) {
         cause = Cause.EMPTIED;
       }
     }
     SwitchPlan plan = new SwitchPlan(target.version(), cause, requested.preserveBase());
     ensureMetadataDirectory();
-    steps.beforeWrite("write plan");
+    writeObserver.beforeWrite("write plan");
     plan.write(planFile);
     markers.beginSwitch(target);
     return executeSwitch(
@@ -126,10 +126,10 @@ final class JournaledTreeSwitcher {
    * Returns whether more than half of the installed version's files are missing. Such a loss is
    * treated as an accident, so the files are restored instead of staying deleted.
    */
-  private boolean isEmptied(FileSetVersionMarker held, FileSetScanResult live) {
+  private boolean isEmptied(FileSetVersionMarker installed, FileSetScanResult live) {
     try {
       FileContentCollector.rejectMassDeletion(
-          reader.selectedEntries(held.manifest()), Manifest.of(live.entries.values()));
+          scanner.selectedEntries(installed.manifest()), Manifest.of(live.entries.values()));
       return false;
     } catch (RefusedException e) {
       return true;
@@ -138,7 +138,7 @@ final class JournaledTreeSwitcher {
 
   private FileSetScanResult scan(FileSetVersionMarker next) throws IOException {
     try {
-      return reader.scan(ScanDepth.CHANGED_FILES, next.abandoned());
+      return scanner.scan(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
       // The scan is refused only if the file set's directory is missing.
       throw new IOException(e.getMessage(), e);
@@ -152,7 +152,7 @@ final class JournaledTreeSwitcher {
       markers.restoreLiveMarker();
       conflictCopies.sync();
     }
-    FileSetVersionMarker target = markers.journal().orElse(null);
+    FileSetVersionMarker target = markers.journalMarker().orElse(null);
     if (target != null) {
       log.info(
           "File set {}: completing the interrupted installation of version {}.",
@@ -166,22 +166,25 @@ final class JournaledTreeSwitcher {
   private boolean executeSwitch(
       FileSetVersionMarker next, SwitchPlan plan, Manifest unfinished, FileSetScanResult live)
       throws IOException {
-    FileSetVersionMarker held = markers.live();
-    Manifest selected = reader.selectedEntries(next.manifest());
+    FileSetVersionMarker installed = markers.liveMarker();
+    Manifest selected = scanner.selectedEntries(next.manifest());
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
         plan.cause().keepsNonConflictingEdits()
-            ? ThreeWayMerge.mergeTrees(held.manifest().byPath(), live.entries, incoming, history)
+            ? ThreeWayMerge.mergeTrees(
+                installed.manifest().byPath(), live.entries, incoming, history)
             : selected;
     LiveDirectoryUpdate.Manifests trees =
-        new LiveDirectoryUpdate.Manifests(held, unfinished, selected, merged);
-    StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, steps);
+        new LiveDirectoryUpdate.Manifests(installed, unfinished, selected, merged);
+    StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
     ReplacedFileGuard outgoing =
-        new ReplacedFileGuard(set.path(), conflictCopies, steps, held.version(), next.version());
-    reportUndone(plan, trees, live);
+        new ReplacedFileGuard(
+            set.path(), conflictCopies, writeObserver, installed.version(), next.version());
+    recordUndoneChanges(plan, trees, live);
     LiveDirectoryUpdate update;
-    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), steps);
-        SecureDirectoryTree metadataTree = new SecureDirectoryTree(metadataDirectory, steps)) {
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
+        SecureDirectoryTree metadataTree =
+            new SecureDirectoryTree(metadataDirectory, writeObserver)) {
       update =
           new LiveDirectoryUpdate(
               set.path(), live, plan, trees, staged, conflictCopies, outgoing, tree, metadataTree);
@@ -201,23 +204,25 @@ final class JournaledTreeSwitcher {
    * Records the local deletions, owner changes and mode changes that a switch will undo, before the
    * switch changes any file.
    */
-  private void reportUndone(
+  private void recordUndoneChanges(
       SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
       throws IOException {
-    long held = trees.base().version();
+    long installed = trees.base().version();
     // The member that published the very first version has no version marker yet, but its directory
     // held that version's files. Use that version as the base of its edits.
-    boolean authored = held == 0 && plan.preserveBase();
+    boolean authored = installed == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
     Map<String, TreeEntry> unfinished = trees.unfinished().byPath();
-    Map<String, String> local = UndoneChanges.find(base, live.entries, merged);
+    Map<String, String> local = UndoneChanges.findUndone(base, live.entries, merged);
     local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
     if (!unfinished.isEmpty()) {
       local
           .entrySet()
           .removeIf(
-              each -> each.getValue().equals(UndoneChanges.state(unfinished.get(each.getKey()))));
+              each ->
+                  each.getValue()
+                      .equals(UndoneChanges.describeState(unfinished.get(each.getKey()))));
     }
     if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
       // The operator explicitly requested these files, so restoring a deleted file is not a
@@ -225,13 +230,14 @@ final class JournaledTreeSwitcher {
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
-    conflictCopies.reportUndone(local, cause, held, plan.version());
-    if (plan.version() > held) {
-      Map<String, String> remote = UndoneChanges.find(base, trees.incoming().byPath(), merged);
+    conflictCopies.recordUndoneChanges(local, cause, installed, plan.version());
+    if (plan.version() > installed) {
+      Map<String, String> remote =
+          UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
       // Skip paths that were also deleted locally and then created again, because the new file
       // supersedes the remote deletion.
       remote.keySet().removeIf(history::wasDeleted);
-      conflictCopies.reportUndone(remote, Cause.EDITED_HERE, held, plan.version());
+      conflictCopies.recordUndoneChanges(remote, Cause.EDITED_HERE, installed, plan.version());
     }
     conflictCopies.sync();
   }
@@ -241,22 +247,25 @@ final class JournaledTreeSwitcher {
    * Changes that the directory still has, or that are already saved, are skipped.
    */
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
-    FileSetVersionMarker held = markers.live();
-    Map<String, TreeEntry> live = scan(held).entries;
-    Map<String, TreeEntry> base = reader.selectedEntries(before).byPath();
-    Map<String, TreeEntry> edited = reader.selectedEntries(rolledBack).byPath();
+    FileSetVersionMarker installed = markers.liveMarker();
+    Map<String, TreeEntry> live = scan(installed).entries;
+    Map<String, TreeEntry> base = scanner.selectedEntries(before).byPath();
+    Map<String, TreeEntry> edited = scanner.selectedEntries(rolledBack).byPath();
     ensureMetadataDirectory();
-    conflictCopies.reportUndone(
-        UndoneChanges.find(base, edited, live), Cause.ROLLED_BACK, version, held.version());
+    conflictCopies.recordUndoneChanges(
+        UndoneChanges.findUndone(base, edited, live),
+        Cause.ROLLED_BACK,
+        version,
+        installed.version());
     Set<String> preserved = conflictCopies.preservedPaths(edited);
-    StagedTree staged = new StagedTree(metadataDirectory, version, blobs, steps);
-    Path made = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
+    StagedTree staged = new StagedTree(metadataDirectory, version, blobs, writeObserver);
+    Path tempEntry = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
     try {
       for (TreeEntry entry : edited.values()) {
         String path = entry.path();
         if (entry.type() != TreeEntry.Type.DIRECTORY
-            && !ThreeWayMerge.sameContent(entry, base.get(path))
-            && !ThreeWayMerge.sameContent(entry, live.get(path))
+            && !ThreeWayMerge.hasSameContent(entry, base.get(path))
+            && !ThreeWayMerge.hasSameContent(entry, live.get(path))
             && !preserved.contains(path)) {
           if (entry.type() == TreeEntry.Type.FILE
               && !blobs.has(Objects.requireNonNull(entry.hash()))) {
@@ -269,8 +278,9 @@ final class JournaledTreeSwitcher {
             continue;
           }
           staged.createEntry(entry);
-          conflictCopies.preserveByLink(made, path, Cause.ROLLED_BACK, version, held.version());
-          Files.delete(made);
+          conflictCopies.preserveByLink(
+              tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
+          Files.delete(tempEntry);
         }
       }
     } finally {
@@ -282,12 +292,13 @@ final class JournaledTreeSwitcher {
    * Marks a version that was published from the live directory as installed. Modification times are
    * truncated to milliseconds, to match those on the other members.
    */
-  void markInstalled(long version, Manifest ours, @Nullable FileSetScanResult found)
+  void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult found)
       throws IOException {
-    FileSetVersionMarker next = new FileSetVersionMarker(version, markers.live().abandoned(), ours);
-    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), steps)) {
+    FileSetVersionMarker next =
+        new FileSetVersionMarker(version, markers.liveMarker().abandoned(), publishedManifest);
+    try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
       FileSetScanResult live = found == null ? scan(next) : found;
-      for (TreeEntry entry : ours.entries()) {
+      for (TreeEntry entry : publishedManifest.entries()) {
         FileStat stat = live.stats.get(entry.path());
         if (stat != null && entry.equals(live.entries.get(entry.path()))) {
           tree.setModifiedTime(entry, stat);
@@ -296,6 +307,6 @@ final class JournaledTreeSwitcher {
     }
     ensureMetadataDirectory();
     markers.finishSwitch(next);
-    new StagedTree(metadataDirectory, version, blobs, steps).delete();
+    new StagedTree(metadataDirectory, version, blobs, writeObserver).delete();
   }
 }

@@ -38,7 +38,7 @@ final class LiveDirectoryUpdate {
   private final long version;
   private final StagedTree staged;
   private final ConflictCopies conflictCopies;
-  private final ReplacedFileGuard outgoing;
+  private final ReplacedFileGuard replacedFileGuard;
   private final SecureDirectoryTree tree;
   private final SecureDirectoryTree metadataTree;
   private final Set<String> abandoned = new TreeSet<>();
@@ -78,7 +78,7 @@ final class LiveDirectoryUpdate {
       Manifests trees,
       StagedTree staged,
       ConflictCopies conflictCopies,
-      ReplacedFileGuard outgoing,
+      ReplacedFileGuard replacedFileGuard,
       SecureDirectoryTree tree,
       SecureDirectoryTree metadataTree) {
     this.root = root;
@@ -92,7 +92,7 @@ final class LiveDirectoryUpdate {
     this.version = plan.version();
     this.staged = staged;
     this.conflictCopies = conflictCopies;
-    this.outgoing = outgoing;
+    this.replacedFileGuard = replacedFileGuard;
     this.tree = tree;
     this.metadataTree = metadataTree;
   }
@@ -107,7 +107,7 @@ final class LiveDirectoryUpdate {
     existingPaths.addAll(live.entries.keySet());
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
-    outgoing.recover(List.of(base, incoming, unfinished, wanted));
+    replacedFileGuard.cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
     preserveKnownEdits(existingPaths);
     for (String path : List.copyOf(existingPaths)) {
       if (hasTypeConflict(path)) {
@@ -151,7 +151,7 @@ final class LiveDirectoryUpdate {
       boolean displaced =
           found == null
               ? live.unsupported.contains(path) && (wanted.containsKey(path) || isUnwanted(path))
-              : !ThreeWayMerge.sameContent(found, wanted.get(path)) && !isInVersion(found);
+              : !ThreeWayMerge.hasSameContent(found, wanted.get(path)) && !isInVersion(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
         conflictCopies.preserveByLink(
@@ -169,7 +169,7 @@ final class LiveDirectoryUpdate {
 
   /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
-    return savedConflictCopy || outgoing.hasPreservedFile();
+    return savedConflictCopy || replacedFileGuard.hasPreservedFile();
   }
 
   /**
@@ -204,9 +204,9 @@ final class LiveDirectoryUpdate {
     }
     if (current.fileType() != FileStat.DIRECTORY) {
       preserveIfEdited(path, current);
-      outgoing.recordOriginalPath(path);
+      replacedFileGuard.recordOriginalPath(path);
       tree.remove(path, metadataTree);
-      outgoing.discard(path, current, live.stats.get(path));
+      replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
     } else {
@@ -288,7 +288,7 @@ final class LiveDirectoryUpdate {
       }
       return;
     }
-    if (!ThreeWayMerge.sameContent(
+    if (!ThreeWayMerge.hasSameContent(
         entry, sent)) { // The local content is kept; only the version's owner and mode are applied.
       tree.setFileAccess(entry);
       return;
@@ -297,7 +297,7 @@ final class LiveDirectoryUpdate {
     String source = version + "/" + path;
     // Create the file now if it was not staged, as after a local edit since staging, or if it keeps
     // a local owner or mode.
-    if (!staged.has(path) || !entry.equalsIgnoringTime(sent)) {
+    if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntry(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
       // Read the attributes again, because the live file may have changed while the new one was
@@ -312,13 +312,13 @@ final class LiveDirectoryUpdate {
                 // The file was deleted after the scan, so report that the switch undoes the
                 // deletion.
                 .type()) {
-      conflictCopies.reportUndone(
+      conflictCopies.recordUndoneChanges(
           Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
       conflictCopies.sync();
     }
-    outgoing.recordOriginalPath(path);
+    replacedFileGuard.recordOriginalPath(path);
     tree.replace(metadataTree, source, path);
-    outgoing.discard(path, current, seen);
+    replacedFileGuard.discardReplacedFile(path, current, seen);
   }
 
   /**
@@ -345,10 +345,10 @@ final class LiveDirectoryUpdate {
 
   private boolean isInVersion(TreeEntry found) {
     String path = found.path();
-    return ThreeWayMerge.sameContent(found, incoming.get(path))
+    return ThreeWayMerge.hasSameContent(found, incoming.get(path))
         || (!plan.preserveBase()
-            && (ThreeWayMerge.sameContent(found, base.get(path))
-                || ThreeWayMerge.sameContent(found, unfinished.get(path))));
+            && (ThreeWayMerge.hasSameContent(found, base.get(path))
+                || ThreeWayMerge.hasSameContent(found, unfinished.get(path))));
   }
 
   /**
@@ -357,7 +357,7 @@ final class LiveDirectoryUpdate {
    */
   private Cause causeFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK
-            && (found == null || !ThreeWayMerge.sameContent(found, base.get(found.path())))
+            && (found == null || !ThreeWayMerge.hasSameContent(found, base.get(found.path())))
         ? Cause.CONFLICT
         : plan.cause();
   }

@@ -55,12 +55,12 @@ final class PublishableTree {
 
   private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
-    all.keySet().removeIf(this::withholds);
+    all.keySet().removeIf(this::isWithheld);
     // If the locale cannot decode some names, the scan cannot tell which published files it has
     // skipped.
     boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
     for (TreeEntry entry : before.values()) {
-      if (withholds(entry.path())
+      if (isWithheld(entry.path())
           || (hasUndecodableNames && !FileNameEncoding.canEncode(entry.path()))) {
         putWithParents(entry, before, all);
       }
@@ -76,7 +76,7 @@ final class PublishableTree {
         });
     scan.misnamed.forEach((path, cause) -> withheld.add(new WithheldPath(path, cause)));
     Manifest combined = Manifest.of(all.values());
-    TreeRules.check(combined.entries());
+    TreeRules.validateEntries(combined.entries());
     return combined;
   }
 
@@ -107,11 +107,11 @@ final class PublishableTree {
   }
 
   /** Returns a copy that also leaves the given paths unpublished. */
-  PublishableTree withholding(Collection<String> changing) throws RefusedException {
+  PublishableTree withWithheldPaths(Collection<String> changing) throws RefusedException {
     return new PublishableTree(scan, base, causes, changing);
   }
 
-  boolean withholds(String path) {
+  boolean isWithheld(String path) {
     return isAtOrBelow(causes.keySet(), path);
   }
 
@@ -127,7 +127,7 @@ final class PublishableTree {
    * Returns the unpublished paths to report. Omits changing files that currently match their
    * published state.
    */
-  List<WithheldPath> withheld() {
+  List<WithheldPath> withheldPaths() {
     return List.copyOf(withheld);
   }
 }

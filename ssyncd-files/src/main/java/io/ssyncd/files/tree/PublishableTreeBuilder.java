@@ -62,8 +62,8 @@ final class PublishableTreeBuilder {
       FileSetVersionMarker live = base.get();
       Set<String> unstablePaths = new HashSet<>(debouncer.changingPaths(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = blockingOpenFiles(found, debouncer::mayWithhold);
-      List<WithheldPath> report = new ArrayList<>(snapshot.withheld());
+      awaited = blockingOpenFiles(found, debouncer::mayPublishWithout);
+      List<WithheldPath> report = new ArrayList<>(snapshot.withheldPaths());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
           .filter(each -> each.cause() == Cause.OPEN)
@@ -121,7 +121,7 @@ final class PublishableTreeBuilder {
     watch.processEvents();
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
-    List<WithheldPath> awaited = blockingOpenFiles(found, debouncer::mayOmit);
+    List<WithheldPath> awaited = blockingOpenFiles(found, debouncer::mayProceedWithout);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -134,14 +134,14 @@ final class PublishableTreeBuilder {
    *
    * @throws RefusedException if any other file has changed since the scan
    */
-  PublishableTree store(PublishableTree snapshot) throws IOException, RefusedException {
+  PublishableTree storeContents(PublishableTree snapshot) throws IOException, RefusedException {
     List<String> changed = collector.storeContents(root, snapshot.manifest());
     for (String path : changed) {
-      if (!debouncer.mayOmit(path) && !snapshot.withholds(path)) {
+      if (!debouncer.mayProceedWithout(path) && !snapshot.isWithheld(path)) {
         throw FileContentCollector.changedWhileRead(path);
       }
     }
-    return changed.isEmpty() ? snapshot : snapshot.withholding(changed);
+    return changed.isEmpty() ? snapshot : snapshot.withWithheldPaths(changed);
   }
 
   /**
@@ -149,10 +149,10 @@ final class PublishableTreeBuilder {
    * manifest of what the service would read. An unpublishable file that has changed since the scan
    * counts as unedited.
    */
-  Manifest storeWithWithheld(
+  Manifest storeContentsIncludingWithheld(
       PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
       throws IOException, RefusedException {
-    PublishableTree unused = store(snapshot);
+    PublishableTree unused = storeContents(snapshot);
     Map<String, TreeEntry> entries = new HashMap<>(found.entries);
     Map<String, TreeEntry> before = base.manifest().byPath();
     for (String path : collector.storeContents(root, Manifest.of(entries.values()))) {
@@ -180,14 +180,14 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::mayOmit);
+    return !edited.stream().allMatch(debouncer::mayProceedWithout);
   }
 
   /**
    * Returns the paths that the last scan left unpublished, except open files that still delay
    * publishing.
    */
-  List<WithheldPath> withheld() {
+  List<WithheldPath> withheldPaths() {
     return withheld;
   }
 }

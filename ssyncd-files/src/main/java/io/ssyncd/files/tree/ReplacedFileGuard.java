@@ -21,17 +21,21 @@ final class ReplacedFileGuard {
   private final Path file;
   private final Path originalPathLink;
   private final ConflictCopies conflictCopies;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final long base;
   private final long version;
   private boolean preserved;
 
   ReplacedFileGuard(
-      Path root, ConflictCopies conflictCopies, DiskWriteObserver steps, long base, long version) {
+      Path root,
+      ConflictCopies conflictCopies,
+      DiskWriteObserver writeObserver,
+      long base,
+      long version) {
     this.file = root.resolve(TreeRules.METADATA_DIRECTORY).resolve(SecureDirectoryTree.OUTGOING);
     this.originalPathLink = file.resolveSibling(SecureDirectoryTree.OUTGOING + ".path");
     this.conflictCopies = conflictCopies;
-    this.steps = steps;
+    this.writeObserver = writeObserver;
     this.base = base;
     this.version = version;
   }
@@ -43,7 +47,7 @@ final class ReplacedFileGuard {
 
   /**
    * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
-   * call {@link #discard} afterwards.
+   * call {@link #discardReplacedFile} afterwards.
    */
   void recordOriginalPath(String path) throws IOException {
     Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
@@ -57,9 +61,9 @@ final class ReplacedFileGuard {
    * @param scanned the file's attributes at the scan on which the switch is based; null if the file
    *     did not exist
    */
-  void discard(String path, @Nullable FileStat lastChecked, @Nullable FileStat scanned)
+  void discardReplacedFile(String path, @Nullable FileStat lastChecked, @Nullable FileStat scanned)
       throws IOException {
-    steps.beforeWrite("discard " + path);
+    writeObserver.beforeWrite("discard " + path);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       // Check for a writer before reading the attributes. A writer that closes the file in between
       // has already changed the modification time.
@@ -87,7 +91,7 @@ final class ReplacedFileGuard {
    * Deletes the replaced file that an interrupted switch left behind. Saves a conflict copy first
    * unless one of the versions has the same content.
    */
-  void recover(List<Map<String, TreeEntry>> versions) throws IOException {
+  void cleanUpAfterCrash(List<Map<String, TreeEntry>> versions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       String path =
           Files.isSymbolicLink(originalPathLink)
@@ -100,7 +104,7 @@ final class ReplacedFileGuard {
         TreeEntry entry = entries.get(path);
         if (entry != null && ConflictCopies.hasContent(file, entry)) {
           sameContent = true;
-          sameAccess |= UndoneChanges.state(entry).equals(ConflictCopies.stateOf(file));
+          sameAccess |= UndoneChanges.describeState(entry).equals(ConflictCopies.stateOf(file));
         }
       }
       if (sameContent && !sameAccess) {
@@ -116,7 +120,7 @@ final class ReplacedFileGuard {
   }
 
   private void reportLostPermissionChange(String path) throws IOException {
-    conflictCopies.reportUndone(
+    conflictCopies.recordUndoneChanges(
         Map.of(path, ConflictCopies.stateOf(file)), Cause.BEING_WRITTEN, base, version);
     conflictCopies.sync();
   }

@@ -32,15 +32,15 @@ final class SecureDirectoryTree implements Closeable {
   static final String OUTGOING = "outgoing";
 
   private final Path root;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final FileOwnerResolver owners = new FileOwnerResolver();
   private final Deque<Level> levels = new ArrayDeque<>();
 
   private record Level(String path, SecureDirectoryStream<Path> stream) {}
 
-  SecureDirectoryTree(Path root, DiskWriteObserver steps) throws IOException {
+  SecureDirectoryTree(Path root, DiskWriteObserver writeObserver) throws IOException {
     this.root = root;
-    this.steps = steps;
+    this.writeObserver = writeObserver;
     levels.push(new Level("", open(root)));
   }
 
@@ -96,25 +96,26 @@ final class SecureDirectoryTree implements Closeable {
 
   /** Renames a directory of another tree into this one. */
   void moveFrom(SecureDirectoryTree from, String source, String path) throws IOException {
-    steps.beforeWrite("rename " + path);
+    writeObserver.beforeWrite("rename " + path);
     from.openParent(source).move(fileName(source), openParent(path), fileName(path));
   }
 
   /**
-   * Renames a file or symbolic link from {@code own} into this tree. If the file system can
-   * exchange files atomically, the replaced file ends up at {@link #OUTGOING} in {@code own}.
+   * Renames a file or symbolic link from {@code metadataTree} into this tree. If the file system
+   * can exchange files atomically, the replaced file ends up at {@link #OUTGOING} in {@code
+   * metadataTree}.
    */
-  void replace(SecureDirectoryTree own, String source, String path) throws IOException {
-    steps.beforeWrite("rename " + path);
-    inheritLiveAcl(root.resolve(path), own.root.resolve(source));
+  void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
+    writeObserver.beforeWrite("rename " + path);
+    inheritLiveAcl(root.resolve(path), metadataTree.root.resolve(source));
     // Rename the staged file first. If the exchange left the replaced file under the staged name,
     // crash recovery would mistake it for the new version's file.
-    SecureDirectoryStream<Path> metadataStream = own.levels.getLast().stream();
-    own.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
+    SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
+    metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parent(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
       if (!AtomicFileExchange.exchange(
-          own.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
+          metadataTree.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
         metadataStream.move(fileName(OUTGOING), openParent(path), fileName(path));
       }
     }
@@ -133,14 +134,17 @@ final class SecureDirectoryTree implements Closeable {
     }
   }
 
-  /** Moves a file or symbolic link out of this tree, to {@link #OUTGOING} in {@code own}. */
-  void remove(String path, SecureDirectoryTree own) throws IOException {
-    steps.beforeWrite("delete " + path);
-    openParent(path).move(fileName(path), own.levels.getLast().stream(), fileName(OUTGOING));
+  /**
+   * Moves a file or symbolic link out of this tree, to {@link #OUTGOING} in {@code metadataTree}.
+   */
+  void remove(String path, SecureDirectoryTree metadataTree) throws IOException {
+    writeObserver.beforeWrite("delete " + path);
+    openParent(path)
+        .move(fileName(path), metadataTree.levels.getLast().stream(), fileName(OUTGOING));
   }
 
   void deleteDirectory(String path) throws IOException {
-    steps.beforeWrite("rmdir " + path);
+    writeObserver.beforeWrite("rmdir " + path);
     openParent(path).deleteDirectory(fileName(path));
   }
 
@@ -163,7 +167,7 @@ final class SecureDirectoryTree implements Closeable {
    * @return whether the directory has an ACL
    */
   boolean restrictPermissions(String path, TreeEntry directory) throws IOException {
-    steps.beforeWrite("chmod " + path);
+    writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
       if (PosixAcls.hasAccessAcl(open.path())) {
         PosixAcls.copyLimitedByMode(open.path(), open.path(), directory.mode());
@@ -183,7 +187,7 @@ final class SecureDirectoryTree implements Closeable {
    * {@link #setOwnerAndMode}.
    */
   void setFileAccess(TreeEntry entry) throws IOException {
-    steps.beforeWrite("chmod " + entry.path());
+    writeObserver.beforeWrite("chmod " + entry.path());
     Path file = root.resolve(entry.path());
     PosixFileAttributeView view = attributeView(entry.path());
     if (entry.type() == Type.FILE && PosixAcls.hasAccessAcl(file)) {
@@ -210,7 +214,7 @@ final class SecureDirectoryTree implements Closeable {
     if (entry.type() == Type.FILE
         && scanned.modifiedNanos() != entry.modifiedMs() * FileStat.NANOS_PER_MS
         && scanned.equals(FileStat.of(root.resolve(entry.path())))) {
-      steps.beforeWrite("touch " + entry.path());
+      writeObserver.beforeWrite("touch " + entry.path());
       attributeView(entry.path()).setTimes(FileTime.fromMillis(entry.modifiedMs()), null, null);
     }
   }

@@ -50,16 +50,17 @@ final class StagedTree {
   private final Path root;
   private final Path tempRoot;
   private final DiskBlobStore blobs;
-  private final DiskWriteObserver steps;
+  private final DiskWriteObserver writeObserver;
   private final FileOwnerResolver owners = new FileOwnerResolver();
   private final Set<String> directories = new HashSet<>();
 
-  StagedTree(Path metadataDirectory, long version, DiskBlobStore blobs, DiskWriteObserver steps) {
+  StagedTree(
+      Path metadataDirectory, long version, DiskBlobStore blobs, DiskWriteObserver writeObserver) {
     this.metadataDirectory = metadataDirectory;
     this.root = metadataDirectory.resolve(Long.toString(version));
     this.tempRoot = metadataDirectory.resolve(version + ".new");
     this.blobs = blobs;
-    this.steps = steps;
+    this.writeObserver = writeObserver;
   }
 
   /**
@@ -70,10 +71,13 @@ final class StagedTree {
    * @throws RefusedException if the check command fails
    */
   void stageAndCheck(
-      Manifest next, FileSetScanResult live, FileSetCommandRunner programs, IntConsumer onProgress)
+      Manifest next,
+      FileSetScanResult live,
+      FileSetCommandRunner commandRunner,
+      IntConsumer onProgress)
       throws IOException, RefusedException {
     createEmptyTempRoot(live);
-    boolean stageAllFiles = programs.hasCheckCommand();
+    boolean stageAllFiles = commandRunner.hasCheckCommand();
     // Files that equal those in the live directory are staged only for the check command, and are
     // deleted after it has run.
     Set<String> same = new HashSet<>();
@@ -91,7 +95,7 @@ final class StagedTree {
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
       linkIgnoredFiles(live.ignored);
-      programs.check(root);
+      commandRunner.runCheck(root);
       for (TreeEntry entry : next.entries()) {
         if (entry.type() != Type.DIRECTORY
             && (same.contains(entry.path()) || !isUnmodified(entry))) {
@@ -124,7 +128,7 @@ final class StagedTree {
    * the live directory.
    */
   private void createEmptyTempRoot(FileSetScanResult live) throws IOException {
-    steps.beforeWrite("stage " + root.getFileName());
+    writeObserver.beforeWrite("stage " + root.getFileName());
     try (DirectoryStream<Path> all = Files.newDirectoryStream(metadataDirectory, "[0-9]*")) {
       for (Path each : all) {
         delete(each);
@@ -136,7 +140,7 @@ final class StagedTree {
     unused = Files.setAttribute(tempRoot, "unix:mode", live.root.permissions());
   }
 
-  boolean has(String path) {
+  boolean isStaged(String path) {
     return Files.exists(root.resolve(path), LinkOption.NOFOLLOW_LINKS);
   }
 
@@ -197,7 +201,7 @@ final class StagedTree {
   }
 
   private void createEntry(TreeEntry entry, Path target) throws IOException {
-    steps.beforeWrite("make " + entry.path());
+    writeObserver.beforeWrite("make " + entry.path());
     switch (entry.type()) {
       case DIRECTORY -> Files.createDirectory(target);
       case LINK -> Files.createSymbolicLink(target, Path.of(String.valueOf(entry.target())));
@@ -246,7 +250,7 @@ final class StagedTree {
     Files.createDirectory(root.resolve(TreeRules.METADATA_DIRECTORY));
     for (String path : ignored) {
       Path to = root.resolve(path);
-      if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !has(path)) {
+      if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !isStaged(path)) {
         String up = "../".repeat(path.split("/", -1).length - 1);
         Files.createSymbolicLink(to, Path.of(up + TreeRules.METADATA_DIRECTORY, path));
       }
@@ -254,7 +258,7 @@ final class StagedTree {
   }
 
   void delete() throws IOException {
-    steps.beforeWrite("delete " + root.getFileName());
+    writeObserver.beforeWrite("delete " + root.getFileName());
     delete(root);
     delete(tempRoot);
   }

@@ -20,7 +20,7 @@ class ConflictCopyReportTest {
   private static ConflictCopyReport report(String path, int copies) {
     DisplacedEdit copy =
         new DisplacedEdit(path, ".ssyncd/aside/8/" + path, DisplacedEdit.Cause.CONFLICT, 7, 8);
-    return ConflictCopyReport.of(ROOT, Collections.nCopies(copies, copy));
+    return ConflictCopyReport.summarize(ROOT, Collections.nCopies(copies, copy));
   }
 
   private static SortedMap<String, FileSetMemberState> states(int sets, ConflictCopyReport report) {
@@ -49,7 +49,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void decodesFirstReleaseResponseWithoutReports() throws Exception {
+  void decodesRelease1ResponseThatHasNoConflictCopyReports() throws Exception {
     SortedMap<String, FileSetMemberState> none = states(1, ConflictCopyReport.NONE);
     byte[] empty = FileSetMemberState.encode(none);
     byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
@@ -75,7 +75,7 @@ class ConflictCopyReportTest {
         List.of(
             new DisplacedEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),
             new DisplacedEdit("old", "", cause, 8, 7, "deleted"));
-    assertThat(ConflictCopyReport.of(ROOT, undone).newest())
+    assertThat(ConflictCopyReport.summarize(ROOT, undone).newest())
         .satisfiesExactly(
             line -> assertThat(line).startsWith("the deletion of old was undone because"),
             line ->

@@ -24,12 +24,12 @@ class DuplicateEditsTest {
   void aRollBackPreservesTheEditOnEveryMemberThatMadeIt(@TempDir Path directory) throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
       cluster.publish("a", "index", "hello");
-      cluster.awaitEqual(MEMBERS);
+      cluster.awaitConvergence(MEMBERS);
 
       cluster.host("b").edit("page", "crash c");
       assertThat(cluster.publish("a", "page", "crash c").state()).isEqualTo(State.BACK);
-      MEMBERS.forEach(cluster::awaitVersion);
-      cluster.awaitEqual(MEMBERS);
+      MEMBERS.forEach(cluster::awaitCurrentVersion);
+      cluster.awaitConvergence(MEMBERS);
 
       assertThat(cluster.host("a").conflictCopies).containsExactly(Map.of("page", "crash c"));
       assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("page", "crash c"));
@@ -38,13 +38,16 @@ class DuplicateEditsTest {
   }
 
   @Test
-  void theModificationTimeRevealsARewriteAfterTheSwitch() {
+  void detectsFileRewrittenAfterVersionWasAppliedByModificationTime() {
     Manifest outgoing = file("new", 2);
 
-    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), file("old", 1))).isTrue();
-    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), Manifest.EMPTY)).isTrue();
-    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, outgoing, file("old", 1))).isFalse();
-    assertThat(DuplicateEdits.madeAfterSwitch(outgoing, file("new", 3), file("new", 1))).isFalse();
+    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), file("old", 1)))
+        .isTrue();
+    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), Manifest.EMPTY))
+        .isTrue();
+    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, outgoing, file("old", 1))).isFalse();
+    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), file("new", 1)))
+        .isFalse();
   }
 
   private static Manifest file(String text, long modifiedMs) {

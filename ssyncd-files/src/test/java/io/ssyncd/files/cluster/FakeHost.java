@@ -58,17 +58,17 @@ final class FakeHost {
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
   private long version;
-  private Manifest held = Manifest.EMPTY;
+  private Manifest appliedManifest = Manifest.EMPTY;
   private @Nullable Manifest journal;
   private long journalVersion;
   private final Map<String, String> journalTexts = new TreeMap<>();
   private boolean edited = true;
   private boolean immutable;
   private boolean copying;
-  private String outdated = "";
-  private String unreadable = "";
+  private String rejectedContent = "";
+  private String scanFailure = "";
   private @Nullable Process process;
-  private @Nullable String dies;
+  private @Nullable String crashOperation;
   private boolean died;
 
   /** Creates a host that appends its name to {@code reloads} each time its service reloads. */
@@ -86,11 +86,11 @@ final class FakeHost {
     }
   }
 
-  synchronized SortedMap<String, String> live() {
+  synchronized SortedMap<String, String> liveFiles() {
     return new TreeMap<>(live);
   }
 
-  synchronized SortedMap<String, String> service() {
+  synchronized SortedMap<String, String> filesLoadedByService() {
     return new TreeMap<>(service);
   }
 
@@ -99,7 +99,7 @@ final class FakeHost {
   }
 
   /** Returns the contents of all live files, conflict copies and blobs on this host. */
-  synchronized Set<String> texts() {
+  synchronized Set<String> allStoredContents() {
     Set<String> texts = new HashSet<>(live.values());
     conflictCopies.forEach(some -> texts.addAll(some.values()));
     blobs.values().forEach(bytes -> texts.add(new String(bytes, StandardCharsets.UTF_8)));
@@ -110,29 +110,29 @@ final class FakeHost {
    * Schedules a daemon crash during the named operation: stage, switch, acknowledge, reload or
    * collect. Null cancels the crash.
    */
-  synchronized void dieAt(@Nullable String operation) {
-    dies = operation;
+  synchronized void scheduleCrashAt(@Nullable String operation) {
+    crashOperation = operation;
   }
 
-  /** Returns whether the crash scheduled with {@link #dieAt} has occurred. */
+  /** Returns whether the crash scheduled with {@link #scheduleCrashAt} has occurred. */
   synchronized boolean isDead() {
     return died;
   }
 
   /** Sets whether attempts to apply a version to the live directory fail with an I/O error. */
-  synchronized void setImmutable(boolean is) {
-    immutable = is;
+  synchronized void setImmutable(boolean enabled) {
+    immutable = enabled;
   }
 
   /** Sets whether a user is still copying files into the live directory. */
-  synchronized void setCopyInProgress(boolean is) {
-    copying = is;
+  synchronized void setCopyInProgress(boolean enabled) {
+    copying = enabled;
     edited = true;
   }
 
   /** Makes the check command reject files with the given content, as an upgraded service might. */
   synchronized void rejectInCheck(String text) {
-    outdated = text;
+    rejectedContent = text;
   }
 
   /**
@@ -140,7 +140,7 @@ final class FakeHost {
    * succeed again.
    */
   synchronized void setScanFailure(String why) {
-    unreadable = why;
+    scanFailure = why;
     edited = true;
   }
 
@@ -150,7 +150,7 @@ final class FakeHost {
     blobs.clear();
     conflictCopies.clear();
     displaced.clear();
-    held = Manifest.EMPTY;
+    appliedManifest = Manifest.EMPTY;
     service = new TreeMap<>();
     version = 0;
     journal = null;
@@ -192,7 +192,7 @@ final class FakeHost {
     live.clear();
     live.putAll(journalTexts);
     version = number;
-    held = next;
+    appliedManifest = next;
     journal = null;
   }
 
@@ -231,7 +231,7 @@ final class FakeHost {
     }
 
     /** Reopens this process's view of the files with a new file set configuration. */
-    Process of(FileSet next) {
+    Process reopenWith(FileSet next) {
       set = next;
       dead = false;
       return this;
@@ -245,19 +245,19 @@ final class FakeHost {
 
     private void crashIfScheduled(String operation) {
       checkAlive();
-      if (operation.equals(dies)) {
-        dies = null;
+      if (operation.equals(crashOperation)) {
+        crashOperation = null;
         died = true;
         dead = true;
         checkAlive();
       }
     }
 
-    private void check(Manifest tree) throws RefusedException {
+    private void runCheckCommand(Manifest tree) throws RefusedException {
       for (TreeEntry entry : tree.entries()) {
         byte[] bytes = blobs.get(Objects.requireNonNull(entry.hash()));
         String text = new String(bytes, StandardCharsets.UTF_8);
-        if (text.equals("refuse " + name) || text.equals(outdated)) {
+        if (text.equals("refuse " + name) || text.equals(rejectedContent)) {
           throw new RefusedException(Reason.CHECK, entry.path() + " is bad");
         }
       }
@@ -299,7 +299,7 @@ final class FakeHost {
     public void throttleWhile(BooleanSupplier traffic) {}
 
     @Override
-    public void onChange(Runnable news) {}
+    public void onChange(Runnable listener) {}
 
     @Override
     public boolean isWatched() {
@@ -316,33 +316,33 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         checkAlive();
         edited = false;
-        if (!unreadable.isEmpty()) {
-          throw new RefusedException(Reason.UNSAFE, unreadable);
+        if (!scanFailure.isEmpty()) {
+          throw new RefusedException(Reason.UNSAFE, scanFailure);
         }
         return manifest(live);
       }
     }
 
     @Override
-    public Manifest collect(Manifest before, boolean force) throws RefusedException {
+    public Manifest prepareForPublishing(Manifest before, boolean force) throws RefusedException {
       synchronized (FakeHost.this) {
         Manifest tree = manifest(live);
         if (!force && tree.entries().size() * 2 < before.entries().size()) {
           throw new RefusedException(Reason.SHRUNK, "more than half is gone");
         }
-        live.values().forEach(text -> add(text.getBytes(StandardCharsets.UTF_8)));
+        live.values().forEach(text -> addBlob(text.getBytes(StandardCharsets.UTF_8)));
         crashIfScheduled("collect");
-        check(tree);
+        runCheckCommand(tree);
         return tree;
       }
     }
 
     @Override
-    public Manifest collect(Path from, Manifest before, boolean force) {
+    public Manifest prepareForPublishing(Path from, Manifest before, boolean force) {
       throw new UnsupportedOperationException();
     }
 
-    private void add(byte[] bytes) {
+    private void addBlob(byte[] bytes) {
       blobs.put(Hash.of(bytes), bytes);
     }
 
@@ -350,8 +350,8 @@ final class FakeHost {
     public Manifest storeLiveVersion() {
       synchronized (FakeHost.this) {
         checkAlive();
-        live.values().forEach(text -> add(text.getBytes(StandardCharsets.UTF_8)));
-        return held;
+        live.values().forEach(text -> addBlob(text.getBytes(StandardCharsets.UTF_8)));
+        return appliedManifest;
       }
     }
 
@@ -368,13 +368,13 @@ final class FakeHost {
         if (!findMissing(next.contentHashes()).isEmpty()) {
           throw new IOException("contents are missing");
         }
-        check(next);
+        runCheckCommand(next);
         staged.put(number, next);
       }
     }
 
     @Override
-    public boolean switchTo(
+    public boolean installVersion(
         long number, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
         throws IOException {
       synchronized (FakeHost.this) {
@@ -385,7 +385,7 @@ final class FakeHost {
         if (!next.equals(staged.get(number))) {
           throw new IllegalStateException("version " + number + " was not staged");
         }
-        Map<String, TreeEntry> base = held.byPath();
+        Map<String, TreeEntry> base = appliedManifest.byPath();
         Map<String, TreeEntry> local = manifest(live).byPath();
         history.observe(base, local);
         Manifest merged =
@@ -451,7 +451,7 @@ final class FakeHost {
     }
 
     @Override
-    public long resumeInterruptedSwitch() {
+    public long resumeInterruptedInstall() {
       return liveVersion();
     }
 
@@ -471,7 +471,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean releaseCopiesIn(long number, Manifest proven) {
+    public boolean deleteConflictCopiesContainedIn(long number, Manifest proven) {
       synchronized (FakeHost.this) {
         displaced
             .entrySet()
@@ -490,7 +490,7 @@ final class FakeHost {
     }
 
     @Override
-    public void dismiss() {
+    public void dismissConflictCopies() {
       synchronized (FakeHost.this) {
         displaced.clear();
       }
@@ -501,7 +501,7 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         crashIfScheduled("acknowledge");
         version = number;
-        held = ours;
+        appliedManifest = ours;
       }
     }
 
@@ -515,7 +515,7 @@ final class FakeHost {
     public void reload() throws IOException, RefusedException {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
-        if (!manifest(live).equals(held) && live.containsValue("refuse " + name)) {
+        if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {
           throw new EditsRefusedException(new RefusedException(Reason.CHECK, "an edit is bad"));
         }
         reloads.add(name);
@@ -554,42 +554,42 @@ final class FakeHost {
         some.forEach(
             hash ->
                 blobs.computeIfPresent(
-                    hash, (its, bytes) -> Hash.of(bytes).equals(its) ? bytes : null));
+                    hash, (storedHash, bytes) -> Hash.of(bytes).equals(storedHash) ? bytes : null));
       }
     }
 
     @Override
     public Batch newBatch() {
-      List<byte[]> came = new ArrayList<>();
+      List<byte[]> received = new ArrayList<>();
       return new Batch() {
         @Override
-        public void put(Hash promised, InputStream from) throws IOException {
+        public void put(Hash expectedHash, InputStream from) throws IOException {
           byte[] bytes = from.readAllBytes();
-          if (!Hash.of(bytes).equals(promised)) {
+          if (!Hash.of(bytes).equals(expectedHash)) {
             throw new IOException("not what was promised");
           }
-          came.add(bytes);
+          received.add(bytes);
         }
 
         @Override
         public void close() {
           synchronized (FakeHost.this) {
             checkAlive();
-            came.forEach(Process.this::add);
+            received.forEach(Process.this::addBlob);
           }
         }
       };
     }
 
     @Override
-    public byte[] read(Hash hash, long offset, int most) throws IOException {
+    public byte[] read(Hash hash, long offset, int maxBytes) throws IOException {
       synchronized (FakeHost.this) {
         byte[] bytes = blobs.get(hash);
         if (bytes == null) {
           throw new IOException("it is not here");
         }
         int from = (int) Math.min(offset, bytes.length);
-        return Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + most));
+        return Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + maxBytes));
       }
     }
 
@@ -610,7 +610,7 @@ final class FakeHost {
     }
   }
 
-  static List<String> log() {
+  static List<String> newReloadLog() {
     return new CopyOnWriteArrayList<>();
   }
 }

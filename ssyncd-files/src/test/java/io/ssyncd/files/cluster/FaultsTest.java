@@ -31,27 +31,27 @@ class FaultsTest {
 
   @Test
   void convergesWithoutDataLossAfterFewRandomFaults() throws Exception {
-    rounds(new Random().nextLong(), 4);
+    runFaultRounds(new Random().nextLong(), 4);
   }
 
   @Test
   @Tag("share-3")
   void convergesWithoutDataLossAfterManyRandomFaults() throws Exception {
-    rounds(new Random().nextLong(), 40);
+    runFaultRounds(new Random().nextLong(), 40);
   }
 
-  private void rounds(long seed, int count) throws Exception {
+  private void runFaultRounds(long seed, int count) throws Exception {
     log.info("seed {}", seed);
     Random random = new Random(seed);
     try (FilesCluster cluster =
         new FilesCluster(directory, random.nextBoolean(), "a", "b", "c").start()) {
       assertThat(cluster.publish("a", "index", "hello").state())
           .isEqualTo(FileSetVersion.State.PROVEN);
-      cluster.awaitEqual(MEMBERS);
+      cluster.awaitConvergence(MEMBERS);
       for (int round = 0; round < count; round++) {
         log.info("round {}", round);
         try {
-          round(cluster, random);
+          runFaultRound(cluster, random);
         } catch (AssertionError | RuntimeException e) {
           throw new AssertionError("seed " + seed + ", round " + round, e);
         }
@@ -59,24 +59,24 @@ class FaultsTest {
     }
   }
 
-  private void write(FilesCluster cluster, String member) {
+  private void writeUniqueFile(FilesCluster cluster, String member) {
     String text = "text " + files++;
     written.add(text);
     cluster.host(member).edit("file" + files, text);
   }
 
-  private void round(FilesCluster cluster, Random random) throws Exception {
+  private void runFaultRound(FilesCluster cluster, Random random) throws Exception {
     String victim = pick(MEMBERS, random);
     int fault = random.nextInt(6);
     if (fault < 3) {
-      cluster.host(victim).dieAt(pick(STEPS, random));
+      cluster.host(victim).scheduleCrashAt(pick(STEPS, random));
     } else if (fault < 5) {
       String word = fault == 3 ? "refuse " : "crash ";
       cluster.host(pick(MEMBERS, random)).edit("config", word + victim);
     }
     for (int authors = 1 + random.nextInt(2); authors > 0; authors--) {
       String author = pick(MEMBERS, random);
-      write(cluster, author);
+      writeUniqueFile(cluster, author);
       CompletableFuture<FileSetVersion> unused = cluster.publish(author);
     }
     if (random.nextInt(4) == 0) {
@@ -95,11 +95,11 @@ class FaultsTest {
               return false;
             }
           }
-          return isEqualSoon(cluster);
+          return awaitConvergenceBriefly(cluster);
         });
-    Set<String> kept = new HashSet<>();
-    MEMBERS.forEach(member -> kept.addAll(cluster.host(member).texts()));
-    assertThat(kept).containsAll(written);
+    Set<String> storedContents = new HashSet<>();
+    MEMBERS.forEach(member -> storedContents.addAll(cluster.host(member).allStoredContents()));
+    assertThat(storedContents).containsAll(written);
   }
 
   /** Restarts crashed members, and elects member "b" if the cluster has no leader. */
@@ -124,7 +124,7 @@ class FaultsTest {
     for (String member : MEMBERS) {
       cluster.host(member).edit("config", "good");
     }
-    write(cluster, author);
+    writeUniqueFile(cluster, author);
     return cluster
         .publish(author)
         .handle((version, error) -> error == null && version.state() == FileSetVersion.State.PROVEN)
@@ -136,11 +136,11 @@ class FaultsTest {
    * Waits about one second for all members to have identical files. Returns false if they still
    * differ, for example because of an unpublished edit.
    */
-  private static boolean isEqualSoon(FilesCluster cluster) throws InterruptedException {
-    for (int i = 0; i < 200 && !cluster.isEqual(MEMBERS); i++) {
+  private static boolean awaitConvergenceBriefly(FilesCluster cluster) throws InterruptedException {
+    for (int i = 0; i < 200 && !cluster.hasConverged(MEMBERS); i++) {
       TimeUnit.MILLISECONDS.sleep(5);
     }
-    return cluster.isEqual(MEMBERS);
+    return cluster.hasConverged(MEMBERS);
   }
 
   private static String pick(List<String> from, Random random) {

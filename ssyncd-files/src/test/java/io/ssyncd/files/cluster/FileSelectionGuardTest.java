@@ -16,18 +16,18 @@ class FileSelectionGuardTest {
   @TempDir Path dir;
 
   private static void awaitAgreementWithB(FilesCluster cluster) {
-    Path memory = cluster.stateDirectory("a").resolve(SET + ".set");
+    Path stateFile = cluster.stateDirectory("a").resolve(SET + ".set");
     awaitThat(
         "a has stored the report of b",
-        () -> Files.exists(memory) && Files.readString(memory).contains("agreed.b"));
+        () -> Files.exists(stateFile) && Files.readString(stateFile).contains("agreed.b"));
   }
 
   @Test
-  void absentMemberThatNeverReportedOnlySettingBlocksPublishing() throws Exception {
+  void offlineMemberWithUnknownFileSelectionBlocksPublishing() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w").start()) {
       cluster.kill("b");
       cluster.only = List.of("index");
-      cluster.sets("a").reconfigure(cluster.setExcluding());
+      cluster.sets("a").reconfigure(cluster.fileSetWithExcludes());
       awaitThat("a has only", () -> !cluster.sets("a").status().get(0).set().only().isEmpty());
 
       assertThatThrownBy(() -> cluster.publish("a", "index", "hello"))

@@ -18,7 +18,7 @@ class FileSetRolloutPlannerTest {
 
   private final Map<String, FileSetMemberState> states = new HashMap<>();
   private final List<String> reloads = new ArrayList<>();
-  private final FileSetRolloutPlanner steps =
+  private final FileSetRolloutPlanner planner =
       new FileSetRolloutPlanner(
           "web",
           FileSetTimings.DEFAULTS,
@@ -56,54 +56,54 @@ class FileSetRolloutPlannerTest {
         "");
   }
 
-  private void prepared(String member, FileSetStepProgress.State state, String why) {
+  private void setStagingProgress(String member, FileSetStepProgress.State state, String why) {
     states.put(
         member,
         state(0, new FileSetStepProgress(VERSION, state, 0, why), FileSetStepProgress.NONE));
   }
 
-  private void live(String member, FileSetStepProgress reloaded) {
+  private void setReloadProgress(String member, FileSetStepProgress reloaded) {
     states.put(member, state(VERSION, FileSetStepProgress.ready(VERSION), reloaded));
   }
 
-  private static FileSetLogEntry move(State to, String why) {
+  private static FileSetLogEntry stateChangeEntry(State to, String why) {
     return new FileSetLogEntry.ChangeState("web", VERSION, to, why);
   }
 
   @Test
   void versionGoesLiveOnlyWhenAllPresentMembersAreReady() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    prepared("lb1", FileSetStepProgress.State.READY, "");
-    prepared("lb2", FileSetStepProgress.State.WORKING, "");
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
-    assertThat(steps.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
-    prepared("lb2", FileSetStepProgress.State.READY, "");
-    assertThat(steps.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), SECOND))
-        .isEqualTo(move(State.LIVE, ""));
-    assertThat(steps.nextStep(versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
+    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
+    setStagingProgress("lb2", FileSetStepProgress.State.READY, "");
+    assertThat(planner.nextStep(staged, members("lb1", "lb2", "lb3"), SECOND)).isNull();
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), SECOND))
+        .isEqualTo(stateChangeEntry(State.LIVE, ""));
+    assertThat(planner.nextStep(versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
         .as("a dry run")
-        .isEqualTo(move(State.DROPPED, ""));
+        .isEqualTo(stateChangeEntry(State.DROPPED, ""));
   }
 
   @Test
   void singleRefusalDropsVersionWithItsReason() {
-    prepared("lb1", FileSetStepProgress.State.READY, "");
-    prepared("lb2", FileSetStepProgress.State.REFUSED, "line 3 is bad");
-    assertThat(steps.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
-        .isEqualTo(move(State.DROPPED, "lb2: line 3 is bad"));
+    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "line 3 is bad");
+    assertThat(planner.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(State.DROPPED, "lb2: line 3 is bad"));
   }
 
   @Test
   void dropsVersionAndNamesMemberThatTimedOut() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    prepared("lb1", FileSetStepProgress.State.READY, "");
-    prepared("lb2", FileSetStepProgress.State.WORKING, "the disk is full");
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 60 * SECOND))
+    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "the disk is full");
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 0)).isNull();
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 60 * SECOND))
         .isEqualTo(
-            move(
+            stateChangeEntry(
                 State.DROPPED,
                 "the version was not fetched and checked within 60 s by lb2 (the disk is full)"));
   }
@@ -111,16 +111,17 @@ class FileSetRolloutPlannerTest {
   @Test
   void waitsForMemberWhileItsFetchMakesProgress() {
     FileSetVersionHistory staged = versions(State.STAGED, false);
-    prepared("lb1", FileSetStepProgress.State.READY, "");
+    setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
     for (int done = 0; done < 5; done++) {
       states.put(
           "lb2",
           state(0, FileSetStepProgress.working(VERSION, done, ""), FileSetStepProgress.NONE));
-      assertThat(steps.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
+      assertThat(planner.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
     }
-    assertThat(steps.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
+    assertThat(planner.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
         .isEqualTo(
-            move(State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
+            stateChangeEntry(
+                State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
   }
 
   @Test
@@ -128,43 +129,44 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory live = versions(State.LIVE, false);
     List<ClusterLink.Member> all = members("lb1", "lb2", "lb3");
     for (String member : List.of("lb1", "lb2", "lb3")) {
-      live(member, FileSetStepProgress.NONE);
+      setReloadProgress(member, FileSetStepProgress.NONE);
     }
     for (String next : List.of("lb2", "lb3", "lb1")) {
-      assertThat(steps.nextStep(live, all, 0)).isNull();
-      live(next, FileSetStepProgress.working(VERSION, 0, ""));
-      assertThat(steps.nextStep(live, all, 0)).isNull();
+      assertThat(planner.nextStep(live, all, 0)).isNull();
+      setReloadProgress(next, FileSetStepProgress.working(VERSION, 0, ""));
+      assertThat(planner.nextStep(live, all, 0)).isNull();
       assertThat(reloads).as("it alone is asked").containsExactly(next, next);
       reloads.clear();
-      live(next, FileSetStepProgress.ready(VERSION));
+      setReloadProgress(next, FileSetStepProgress.ready(VERSION));
     }
-    assertThat(steps.nextStep(live, all, 0)).isEqualTo(move(State.PROVEN, ""));
+    assertThat(planner.nextStep(live, all, 0)).isEqualTo(stateChangeEntry(State.PROVEN, ""));
     assertThat(reloads).isEmpty();
   }
 
   @Test
   void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
     FileSetVersionHistory live = versions(State.LIVE, false);
-    live("lb1", FileSetStepProgress.NONE);
-    live("lb2", FileSetStepProgress.refused(VERSION, "it does not start"));
-    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0))
-        .isEqualTo(move(State.BACK, "lb2: it does not start"));
+    setReloadProgress("lb1", FileSetStepProgress.NONE);
+    setReloadProgress("lb2", FileSetStepProgress.refused(VERSION, "it does not start"));
+    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(State.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
-    live("lb2", FileSetStepProgress.working(VERSION, 0, ""));
-    assertThat(steps.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
-    assertThat(steps.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
-        .isEqualTo(move(State.BACK, "lb2 did not reload its service within 120 s"));
+    setReloadProgress("lb2", FileSetStepProgress.working(VERSION, 0, ""));
+    assertThat(planner.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
+    assertThat(planner.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
+        .isEqualTo(stateChangeEntry(State.BACK, "lb2 did not reload its service within 120 s"));
   }
 
   @Test
   void memberAbsentDuringCheckCannotVetoVersion() {
     FileSetVersionHistory live = versions(State.LIVE, false);
-    live("lb1", FileSetStepProgress.ready(VERSION));
-    prepared("lb2", FileSetStepProgress.State.WORKING, "");
-    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
-    prepared("lb2", FileSetStepProgress.State.REFUSED, "no such user");
-    assertThat(steps.nextStep(live, members("lb1", "lb2"), 0)).isEqualTo(move(State.PROVEN, ""));
+    setReloadProgress("lb1", FileSetStepProgress.ready(VERSION));
+    setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
+    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
+    setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "no such user");
+    assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(State.PROVEN, ""));
   }
 
   /**
@@ -174,16 +176,16 @@ class FileSetRolloutPlannerTest {
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() {
     FileSetStepProgress failed = FileSetStepProgress.refused(VERSION, "not permitted");
-    live("lb1", FileSetStepProgress.NONE);
+    setReloadProgress("lb1", FileSetStepProgress.NONE);
     states.put("lb2", state(0, FileSetStepProgress.NONE, failed));
-    assertThat(steps.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
-        .isEqualTo(move(State.BACK, "lb2: not permitted"));
+    assertThat(planner.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(State.BACK, "lb2: not permitted"));
   }
 
   @Test
   void takesNoStepWithoutMembersOrVersions() {
-    assertThat(steps.nextStep(versions(State.LIVE, false), List.of(), 0)).isNull();
-    assertThat(steps.nextStep(versions(State.STAGED, false), List.of(), 0)).isNull();
-    assertThat(steps.nextStep(FileSetVersionHistory.NONE, members("lb1"), 0)).isNull();
+    assertThat(planner.nextStep(versions(State.LIVE, false), List.of(), 0)).isNull();
+    assertThat(planner.nextStep(versions(State.STAGED, false), List.of(), 0)).isNull();
+    assertThat(planner.nextStep(FileSetVersionHistory.NONE, members("lb1"), 0)).isNull();
   }
 }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class FileSetSettingsDigestTest {
-  private static FileSetSettingsDigest of(String path, List<String> reload, int keep) {
+  private static FileSetSettingsDigest digestOf(String path, List<String> reload, int keep) {
     List<String> none = List.of();
     return FileSetSettingsDigest.of(
         new FileSet("web", Path.of(path), none, none, reload, true, none, Duration.ZERO, keep));
@@ -19,9 +19,9 @@ class FileSetSettingsDigestTest {
 
   @Test
   void listsSettingsThatDiffer() {
-    FileSetSettingsDigest own = of("/srv/web", List.of(), 10);
-    assertThat(own.differingKeys(of("/srv/web", List.of(), 10))).isEmpty();
-    assertThat(own.differingKeys(of("/srv/www", List.of("true"), 3)))
+    FileSetSettingsDigest own = digestOf("/srv/web", List.of(), 10);
+    assertThat(own.differingKeys(digestOf("/srv/web", List.of(), 10))).isEmpty();
+    assertThat(own.differingKeys(digestOf("/srv/www", List.of("true"), 3)))
         .containsExactly("path", "reload", "keep");
   }
 
@@ -30,32 +30,34 @@ class FileSetSettingsDigestTest {
    * {@code exclude} differs from another member's.
    */
   @Test
-  void onlySettingChangesExcludeHashComparedByOlderReleases() {
+  void fileSelectionChangesExcludeHashThatOlderReleasesCompare() {
     List<String> none = List.of();
     List<String> exclude = List.of("*.state");
     Path path = Path.of("/srv/web");
-    FileSet whole = new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10);
+    FileSet unrestricted =
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10);
     FileSet part =
         new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of("a"));
 
-    assertThat(FileSetSettingsDigest.of(whole).values())
+    assertThat(FileSetSettingsDigest.of(unrestricted).values())
         .hasSize(8)
         .element(5)
         .isEqualTo("[*.state]".hashCode());
-    assertThat(FileSetSettingsDigest.of(part).differingKeys(FileSetSettingsDigest.of(whole)))
+    assertThat(FileSetSettingsDigest.of(part).differingKeys(FileSetSettingsDigest.of(unrestricted)))
         .containsExactly("exclude or only");
   }
 
   @Test
-  void onlySettingIsComparedIgnoringOrderAndDuplicates() {
-    FileSetSettingsDigest own = selecting(List.of("a", "b"), List.of("x", "y"));
+  void comparesFileSelectionIgnoringOrderAndDuplicates() {
+    FileSetSettingsDigest own = digestOfSelection(List.of("a", "b"), List.of("x", "y"));
 
-    assertThat(own.differingKeys(selecting(List.of("b", "a", "b"), List.of("y", "x")))).isEmpty();
-    assertThat(own.differingKeys(selecting(List.of("a"), List.of("x", "y"))))
+    assertThat(own.differingKeys(digestOfSelection(List.of("b", "a", "b"), List.of("y", "x"))))
+        .isEmpty();
+    assertThat(own.differingKeys(digestOfSelection(List.of("a"), List.of("x", "y"))))
         .containsExactly("exclude or only");
   }
 
-  private static FileSetSettingsDigest selecting(List<String> only, List<String> exclude) {
+  private static FileSetSettingsDigest digestOfSelection(List<String> only, List<String> exclude) {
     List<String> none = List.of();
     Path path = Path.of("/srv/web");
     return FileSetSettingsDigest.of(
@@ -64,7 +66,7 @@ class FileSetSettingsDigestTest {
 
   @Test
   void detectsSameDirectoryThroughSymlink(@TempDir Path dir) throws Exception {
-    FileSetSettingsDigest setup = of("/srv/web", List.of(), 10);
+    FileSetSettingsDigest setup = digestOf("/srv/web", List.of(), 10);
     Path one = Files.createDirectory(dir.resolve("one"));
     Path link = Files.createSymbolicLink(dir.resolve("link"), one);
     FileSetSettingsDigest missing = setup.withDirectoryId(dir.resolve("missing"));

@@ -26,29 +26,29 @@ class FileSetVersionHistoryTest {
     return table.apply(++index, index * 1000, step.encode().toArray());
   }
 
-  private static FileSetLogEntry stage(long after, String tree) {
+  private static FileSetLogEntry stageEntry(long after, String tree) {
     return new FileSetLogEntry.StageVersion(
         "web", after, Hash.of(Bytes.utf8(tree).toArray()), "lb1", "", 2, tree.startsWith("dry"));
   }
 
-  private static FileSetLogEntry move(long version, State to) {
+  private static FileSetLogEntry stateChangeEntry(long version, State to) {
     return new FileSetLogEntry.ChangeState("web", version, to, to == State.PROVEN ? "" : "why");
   }
 
   /** Moves a new version through the states STAGED, LIVE and PROVEN, and returns its number. */
-  private long prove(String tree) {
-    assertThat(apply(stage(table.historyOf("web").newestNumber(), tree)))
+  private long publishSuccessfulVersion(String tree) {
+    assertThat(apply(stageEntry(table.historyOf("web").newestNumber(), tree)))
         .isEqualTo(Outcome.APPLIED);
     long number = index;
-    assertThat(apply(move(number, State.LIVE))).isEqualTo(Outcome.APPLIED);
-    assertThat(apply(move(number, State.PROVEN))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stateChangeEntry(number, State.LIVE))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stateChangeEntry(number, State.PROVEN))).isEqualTo(Outcome.APPLIED);
     return number;
   }
 
   @Test
   void versionMovesFromStagedToLiveToRolledBack() {
-    long first = prove("a");
-    assertThat(apply(stage(first, "b"))).isEqualTo(Outcome.APPLIED);
+    long first = publishSuccessfulVersion("a");
+    assertThat(apply(stageEntry(first, "b"))).isEqualTo(Outcome.APPLIED);
     long second = index;
     FileSetVersion staged = table.historyOf("web").inProgress();
     assertThat(staged.number()).isEqualTo(second);
@@ -56,9 +56,9 @@ class FileSetVersionHistoryTest {
     assertThat(staged.atMs()).isEqualTo(second * 1000);
     assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
 
-    apply(move(second, State.LIVE));
+    apply(stateChangeEntry(second, State.LIVE));
     assertThat(table.historyOf("web").currentNumber()).isEqualTo(second);
-    apply(move(second, State.BACK));
+    apply(stateChangeEntry(second, State.BACK));
     assertThat(table.historyOf("web").currentNumber()).isEqualTo(first);
     assertThat(table.historyOf("web").inProgress()).isNull();
     assertThat(table.historyOf("web").find(second).why()).isEqualTo("why");
@@ -67,52 +67,52 @@ class FileSetVersionHistoryTest {
 
   @Test
   void secondConcurrentAuthorGetsConflict() {
-    long first = prove("a");
-    assertThat(apply(stage(first, "b"))).isEqualTo(Outcome.APPLIED);
+    long first = publishSuccessfulVersion("a");
+    assertThat(apply(stageEntry(first, "b"))).isEqualTo(Outcome.APPLIED);
     long second = index;
-    assertThat(apply(stage(first, "c"))).isEqualTo(Outcome.CONFLICT);
-    assertThat(apply(stage(second, "c"))).as("while one is open").isEqualTo(Outcome.CONFLICT);
-    apply(move(second, State.DROPPED));
-    assertThat(apply(stage(first, "c"))).as("who knew too little").isEqualTo(Outcome.CONFLICT);
-    assertThat(apply(stage(second, "c"))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stageEntry(first, "c"))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stageEntry(second, "c"))).as("while one is open").isEqualTo(Outcome.CONFLICT);
+    apply(stateChangeEntry(second, State.DROPPED));
+    assertThat(apply(stageEntry(first, "c"))).as("who knew too little").isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stageEntry(second, "c"))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void duplicateEntryIsAppliedOnlyOnce() {
-    long first = prove("a");
-    FileSetLogEntry again = stage(first, "b");
+    long first = publishSuccessfulVersion("a");
+    FileSetLogEntry again = stageEntry(first, "b");
     apply(again);
     long second = index;
     assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
-    apply(move(second, State.DROPPED));
+    apply(stateChangeEntry(second, State.DROPPED));
     assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
-    assertThat(apply(move(second, State.DROPPED))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(apply(move(second, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(second, State.DROPPED))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(apply(stateChangeEntry(second, State.LIVE))).isEqualTo(Outcome.CONFLICT);
     for (String tree : List.of("c", "d", "e")) {
-      prove(tree);
+      publishSuccessfulVersion(tree);
     }
     long current = table.historyOf("web").currentNumber();
     assertThat(apply(again)).isNotEqualTo(Outcome.APPLIED);
-    assertThat(apply(move(first, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(first, State.LIVE))).isEqualTo(Outcome.CONFLICT);
     assertThat(table.historyOf("web").currentNumber()).isEqualTo(current);
   }
 
   @Test
   void aDryRunNeverGoesLive() {
-    apply(stage(0, "dry"));
-    assertThat(apply(move(index, State.LIVE))).isEqualTo(Outcome.CONFLICT);
-    assertThat(apply(move(1, State.DROPPED))).isEqualTo(Outcome.APPLIED);
+    apply(stageEntry(0, "dry"));
+    assertThat(apply(stateChangeEntry(index, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(1, State.DROPPED))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
   void droppedVersionsDoNotEvictRestorableVersions() {
     List<Long> proven = new ArrayList<>();
     for (String tree : List.of("a", "b", "c")) {
-      proven.add(prove(tree));
+      proven.add(publishSuccessfulVersion(tree));
     }
     for (int i = 0; i < 5; i++) {
-      apply(stage(table.historyOf("web").newestNumber(), "bad" + i));
-      apply(move(index, State.DROPPED));
+      apply(stageEntry(table.historyOf("web").newestNumber(), "bad" + i));
+      apply(stateChangeEntry(index, State.DROPPED));
     }
     List<FileSetVersion> kept = table.historyOf("web").all();
     assertThat(kept).hasSize(4).isSortedAccordingTo((a, b) -> Long.compare(a.number(), b.number()));
@@ -130,7 +130,9 @@ class FileSetVersionHistoryTest {
       long some = Math.max(0, table.historyOf("web").newestNumber() - random.nextInt(3));
       State to = State.values()[random.nextInt(State.values().length)];
       FileSetLogEntry step =
-          random.nextBoolean() ? stage(some, "t" + random.nextInt(4)) : move(some, to);
+          random.nextBoolean()
+              ? stageEntry(some, "t" + random.nextInt(4))
+              : stateChangeEntry(some, to);
       Outcome outcome = apply(step);
       assertThat(other.apply(index, index * 1000, step.encode().toArray()))
           .as("seed %d", seed)
@@ -156,12 +158,12 @@ class FileSetVersionHistoryTest {
       assertThat(apply(new FileSetLogEntry.StageVersion("set" + i, 0, tree, "lb1", "", 1, false)))
           .isEqualTo(Outcome.APPLIED);
     }
-    assertThat(apply(stage(0, "a"))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stageEntry(0, "a"))).isEqualTo(Outcome.CONFLICT);
   }
 
   @Test
   void reportsCorruptEntriesAsMalformedAndThrowsOnNewerFormat() {
-    byte[] good = stage(0, "a").encode().toArray();
+    byte[] good = stageEntry(0, "a").encode().toArray();
     byte[] cut = Arrays.copyOf(good, good.length - 1);
     assertThat(table.apply(1, cut)).isEqualTo(Outcome.MALFORMED);
     assertThat(table.apply(2, new byte[0])).isEqualTo(Outcome.MALFORMED);

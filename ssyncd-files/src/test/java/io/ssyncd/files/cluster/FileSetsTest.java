@@ -2,7 +2,7 @@ package io.ssyncd.files.cluster;
 
 import static io.ssyncd.files.cluster.FilesCluster.SET;
 import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.FileSetStatus;
@@ -37,15 +37,15 @@ class FileSetsTest {
   private FilesCluster cluster;
 
   @AfterEach
-  void end() {
+  void tearDown() {
     cluster.close();
   }
 
-  private void begin(boolean auto, String... names) throws Exception {
+  private void startCluster(boolean auto, String... names) throws Exception {
     cluster = new FilesCluster(directory, auto, names).start();
   }
 
-  private List<String> warnings(String member) {
+  private List<String> warningCodes(String member) {
     return cluster.sets(member).warnings().stream().map(Warning::code).toList();
   }
 
@@ -61,7 +61,7 @@ class FileSetsTest {
 
   @Test
   void localEditsAndWithheldFilesDoNotCountAsApplyFailure() throws Exception {
-    begin(false, "a", "b", "w");
+    startCluster(false, "a", "b", "w");
     long next = cluster.publish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
     cluster.host("a").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
@@ -76,25 +76,26 @@ class FileSetsTest {
   }
 
   @Test
-  void localEditAffectsReadinessAfterOneSecondAndIsDeliberate() throws Exception {
-    begin(false, "a", "b", "w");
+  void localEditIsReportedAsIntentionallyNotReadyAfterOneSecond() throws Exception {
+    startCluster(false, "a", "b", "w");
     assertThat(cluster.sets("a").readiness()).as("no version yet").isEmpty();
     cluster.publish("a", "index", "hello");
     awaitReadiness("b", "");
     assertThat(cluster.sets("w").readiness()).isEmpty();
 
     cluster.host("b").edit("index", "draft");
-    awaitThat("it is said", () -> warnings("b").contains("files-unpublished"));
+    awaitThat("it is said", () -> warningCodes("b").contains("files-unpublished"));
     FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").requireStarted());
     long second = Readiness.MAX_DELAY.toNanos();
-    assertThat(readiness.bySubject(0)).containsEntry("files web", Readiness.READY);
-    assertThat(readiness.bySubject(second)).containsEntry("files web", Readiness.READY);
-    awaitThat("it counts", () -> readiness.bySubject(second + 1).get("files web").deliberate());
+    assertThat(readiness.readinessByFileSet(0)).containsEntry("files web", Readiness.READY);
+    assertThat(readiness.readinessByFileSet(second)).containsEntry("files web", Readiness.READY);
+    awaitThat(
+        "it counts", () -> readiness.readinessByFileSet(second + 1).get("files web").deliberate());
   }
 
   @Test
   void acceptsOperatorRequestsDuringABurstOfEvents() throws Exception {
-    begin(false, "a", "b", "w");
+    startCluster(false, "a", "b", "w");
     FileSetWorker local = cluster.sets("b").requireStarted().all().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
     local.execute(burstIsOver::join);
@@ -102,10 +103,10 @@ class FileSetsTest {
       local.wake();
     }
 
-    CompletableFuture<Integer> dismissed = local.dismiss();
+    CompletableFuture<Integer> dismissed = local.dismissConflictCopies();
     burstIsOver.complete(null);
 
-    assertThat(dismissed).succeedsWithin(PATIENCE).isEqualTo(0);
+    assertThat(dismissed).succeedsWithin(AWAIT_TIMEOUT).isEqualTo(0);
   }
 
   @Test
@@ -116,8 +117,8 @@ class FileSetsTest {
     awaitReadiness("c", "files.sets");
   }
 
-  private static RefusedException refusal(CompletableFuture<?> of) {
-    assertThat(of).failsWithin(PATIENCE);
+  private static RefusedException awaitRefusal(CompletableFuture<?> of) {
+    assertThat(of).failsWithin(AWAIT_TIMEOUT);
     return (RefusedException) of.handle((done, error) -> FileSetContext.unwrapCause(error)).join();
   }
 
@@ -135,12 +136,12 @@ class FileSetsTest {
     FileSetVersion first = cluster.publish("b", "index", "hello".repeat(50_000));
     assertThat(first.state()).isEqualTo(State.PROVEN);
     assertThat(first.author()).isEqualTo("b");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.reloads).containsExactly("b", "c", "a");
 
     FileSetVersion second = cluster.publish("a", "page", "more");
     assertThat(second.base()).isEqualTo(first.number());
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.sets("c").history(SET))
         .extracting(FileSetVersion::number)
         .containsExactly(second.number(), first.number());
@@ -150,44 +151,45 @@ class FileSetsTest {
             cluster.sets("c").status().get(0).members().stream()
                 .allMatch(FileSetStatus.MemberCopyStatus::equal));
     assertThat(cluster.sets("c").verify(SET))
-        .succeedsWithin(PATIENCE)
+        .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(
             status ->
                 assertThat(status.members())
                     .extracting(FileSetStatus.MemberCopyStatus::name)
                     .containsExactly("a", "b", "c"))
         .satisfies(status -> assertThat(status.members()).allMatch(member -> member.readMs() > 0));
-    awaitThat("all is well", () -> warnings("c").isEmpty());
+    awaitThat("all is well", () -> warningCodes("c").isEmpty());
   }
 
   @Test
   void versionRefusedByOneMemberGoesLiveNowhere() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
     FileSetVersion bad = cluster.publish("a", "page", "refuse c");
     assertThat(bad.state()).isEqualTo(State.DROPPED);
     assertThat(bad.why()).isEqualTo("c: page is bad");
-    assertThat(cluster.host("b").live()).containsOnlyKeys("index");
+    assertThat(cluster.host("b").liveFiles()).containsOnlyKeys("index");
     assertThat(cluster.sets("c").counters().get("refused_check")).isPositive();
 
     cluster.host("a").edit("page", "refuse a");
-    assertThat(refusal(cluster.publish("a")).reason()).isEqualTo(RefusedException.Reason.CHECK);
-    awaitThat("the edit is told", () -> warnings("a").equals(List.of("files-unpublished")));
+    assertThat(awaitRefusal(cluster.publish("a")).reason())
+        .isEqualTo(RefusedException.Reason.CHECK);
+    awaitThat("the edit is told", () -> warningCodes("a").equals(List.of("files-unpublished")));
     cluster.publish("a", "page", "good");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @Test
   void reloadFailureOnSecondMemberRollsBackVersion() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     FileSetVersion good = cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.reloads.clear();
     FileSetVersion bad = cluster.publish("c", "page", "crash b");
     assertThat(bad.state()).isEqualTo(State.BACK);
     assertThat(bad.why()).isEqualTo("b: page is bad");
     awaitThat("who had reloaded does so again", () -> cluster.reloads.size() == 4);
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.host("c").conflictCopies)
         .as("its author's")
         .containsExactly(Map.of("page", "crash b"));
@@ -201,93 +203,94 @@ class FileSetsTest {
 
   @Test
   void rollbackCreatesNoConflictCopyOfUneditedFiles() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "index", "hello");
     FileSetVersion bad = cluster.publish("a", "index", "crash b");
-    cluster.awaitVersion("a");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitCurrentVersion("a");
+    cluster.awaitConvergence(List.of("a", "b"));
 
     assertThat(cluster.sets("b").restore(SET, bad.number()))
-        .succeedsWithin(PATIENCE)
+        .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(again -> assertThat(again.state()).isEqualTo(State.BACK));
 
-    cluster.awaitVersion("b");
+    cluster.awaitCurrentVersion("b");
     assertThat(cluster.host("b").conflictCopies).isEmpty();
   }
 
   @Test
   void warnsAboutConflictCopiesEvenIfScanFails() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.host("b").edit("index", "its own");
     cluster.host("b").setScanFailure("no scan ends");
 
     cluster.publish("a", "index", "hello");
 
-    awaitThat("it is said", () -> warnings("b").contains("files-aside"));
+    awaitThat("it is said", () -> warningCodes("b").contains("files-aside"));
   }
 
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("b").setImmutable(true);
     FileSetVersion back = cluster.publish("a", "index", "other");
     assertThat(back.state()).isEqualTo(State.BACK);
     assertThat(back.why()).startsWith("b: ").endsWith("not permitted");
-    cluster.awaitEqual(List.of("a", "b", "c"));
-    assertThat(cluster.host("a").live()).containsEntry("index", "hello");
-    awaitThat("it says that it is equal", () -> isEqual("b"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
+    assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
+    awaitThat("it says that it is equal", () -> reportsInSync("b"));
 
     cluster.host("b").setImmutable(false);
     cluster.publish("a", "index", "other");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @Test
   void concurrentPublishersConvergeWithoutLosingEdits() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("a").edit("page", "of a");
     cluster.host("b").edit("page", "of b");
     CompletableFuture<FileSetVersion> one = cluster.publish("a");
     CompletableFuture<FileSetVersion> other = cluster.publish("b");
-    assertThat(one.handle((v, e) -> e == null)).succeedsWithin(PATIENCE);
+    assertThat(one.handle((v, e) -> e == null)).succeedsWithin(AWAIT_TIMEOUT);
     boolean first = !one.isCompletedExceptionally();
-    assertThat(refusal(first ? other : one).reason()).isEqualTo(RefusedException.Reason.CONFLICT);
-    assertThat(first ? one : other).succeedsWithin(PATIENCE);
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    assertThat(awaitRefusal(first ? other : one).reason())
+        .isEqualTo(RefusedException.Reason.CONFLICT);
+    assertThat(first ? one : other).succeedsWithin(AWAIT_TIMEOUT);
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     String loser = first ? "b" : "a";
     assertThat(cluster.host(loser).conflictCopies).containsExactly(Map.of("page", "of " + loser));
-    awaitThat("it is said", () -> warnings(loser).contains("files-aside"));
+    awaitThat("it is said", () -> warningCodes(loser).contains("files-aside"));
   }
 
   @Test
   void emptyMemberFetchesFromIntactPeerWithoutWipingOthers() throws Exception {
-    begin(true, "a", "b", "c");
+    startCluster(true, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
     cluster.host("c").wipeDisk();
     cluster.publish("a", "page", "more");
     cluster.restart("c");
-    cluster.awaitEqual(List.of("a", "b", "c"));
-    assertThat(cluster.host("a").live()).containsOnlyKeys("index", "page");
+    cluster.awaitConvergence(List.of("a", "b", "c"));
+    assertThat(cluster.host("a").liveFiles()).containsOnlyKeys("index", "page");
     assertThat(cluster.sets("a").history(SET)).hasSize(2);
 
     cluster.host("a").corruptBlobs();
     cluster.kill("c");
     cluster.host("c").wipeDisk();
     cluster.restart("c");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @Test
   void memberWithNewDataDirectoryReloadsOnceAndReportsInSync() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("b");
     cluster.host("b").deleteBlobs();
     Files.delete(cluster.stateDirectory("b").resolve(SET + ".set"));
@@ -295,21 +298,21 @@ class FileSetsTest {
     cluster.reloads.clear();
     cluster.restart("b");
     awaitThat("it reloads", () -> cluster.reloads.equals(List.of("b")));
-    awaitThat("it is equal", () -> isEqual("b") && warnings("b").isEmpty());
+    awaitThat("it is equal", () -> reportsInSync("b") && warningCodes("b").isEmpty());
 
     cluster.kill("b");
     cluster.restart("b");
-    awaitThat("it is equal again", () -> isEqual("b"));
+    awaitThat("it is equal again", () -> reportsInSync("b"));
     assertThat(cluster.reloads).containsExactly("b");
   }
 
   /** Returns whether the member's own status reports that its files match the current version. */
-  private boolean isEqual(String member) {
+  private boolean reportsInSync(String member) {
     return cluster.sets(member).status().get(0).members().stream()
         .anyMatch(each -> each.name().equals(member) && each.equal());
   }
 
-  private FileSetStatus.MemberCopyStatus tree(String member) {
+  private FileSetStatus.MemberCopyStatus copyStatusOf(String member) {
     return cluster.sets("a").status().get(0).members().stream()
         .filter(each -> each.name().equals(member))
         .findFirst()
@@ -322,17 +325,17 @@ class FileSetsTest {
    */
   @Test
   void doesNotPublishWhileFilesAreBeingCopied() throws Exception {
-    begin(true, "a", "b");
+    startCluster(true, "a", "b");
     FileSetVersion first = cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setCopyInProgress(true);
     cluster.host("b").edit("index", "half");
-    awaitThat("it is seen", () -> !tree("b").equal());
-    assertThat(cluster.sets("b").manifest(SET, "")).succeedsWithin(PATIENCE);
+    awaitThat("it is seen", () -> !copyStatusOf("b").equal());
+    assertThat(cluster.sets("b").manifest(SET, "")).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(cluster.sets("b").history(SET).get(0).number()).isEqualTo(first.number());
     cluster.host("b").edit("index", "whole");
     cluster.host("b").setCopyInProgress(false);
-    awaitThat("it is there", () -> "whole".equals(cluster.host("a").live().get("index")));
+    awaitThat("it is there", () -> "whole".equals(cluster.host("a").liveFiles().get("index")));
   }
 
   /**
@@ -341,13 +344,13 @@ class FileSetsTest {
    */
   @Test
   void publishesARefusedEditAgainAfterAnotherEdit() throws Exception {
-    begin(true, "a", "b");
+    startCluster(true, "a", "b");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     FakeHost author = cluster.host("a");
     cluster.host("b").rejectInCheck("wanted");
     author.edit("index", "wanted");
-    awaitThat("the edit is refused", () -> warnings("a").contains("files-unpublished"));
+    awaitThat("the edit is refused", () -> warningCodes("a").contains("files-unpublished"));
 
     // Holding the lock of host b keeps the second edit from going live until a copy is marked as in
     // progress on host a.
@@ -358,73 +361,77 @@ class FileSetsTest {
       awaitThat("it is proposed", () -> cluster.sets("a").history(SET).size() > versions);
       author.setCopyInProgress(true);
     }
-    awaitThat("it is live", () -> "other".equals(cluster.host("b").service().get("index")));
+    awaitThat(
+        "it is live", () -> "other".equals(cluster.host("b").filesLoadedByService().get("index")));
     author.edit("index", "wanted");
     author.setCopyInProgress(false);
 
-    awaitThat("it is published", () -> "wanted".equals(cluster.host("b").live().get("index")));
+    awaitThat("it is published", () -> "wanted".equals(cluster.host("b").liveFiles().get("index")));
   }
 
   /** Otherwise files that only one member excludes would be deleted on the other members. */
   @Test
   void refusesToPublishWhileMembersHaveDifferentExcludes() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b"));
-    cluster.sets("b").reconfigure(cluster.setExcluding("local"));
-    awaitThat("it is said", () -> warnings("a").contains("files-differ"));
+    cluster.awaitConvergence(List.of("a", "b"));
+    cluster.sets("b").reconfigure(cluster.fileSetWithExcludes("local"));
+    awaitThat("it is said", () -> warningCodes("a").contains("files-differ"));
     cluster.host("a").edit("index", "more");
-    assertThat(refusal(cluster.publish("a"))).hasMessageContaining("exclude or only differs on b");
-    cluster.sets("a").reconfigure(cluster.setExcluding("local"));
-    awaitThat("they agree", () -> !warnings("a").contains("files-differ"));
+    assertThat(awaitRefusal(cluster.publish("a")))
+        .hasMessageContaining("exclude or only differs on b");
+    cluster.sets("a").reconfigure(cluster.fileSetWithExcludes("local"));
+    awaitThat("they agree", () -> !warningCodes("a").contains("files-differ"));
     assertThat(cluster.publish("a", "index", "more").state()).isEqualTo(State.PROVEN);
   }
 
   @Test
   void rollsBackEvenIfBlobsWereDeletedOnAllMembers() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "index", "good");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("a").deleteBlobs("good");
     cluster.host("b").deleteBlobs("good");
 
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
 
-    cluster.awaitEqual(List.of("a", "b"));
-    assertThat(cluster.host("a").live()).containsEntry("index", "good");
+    cluster.awaitConvergence(List.of("a", "b"));
+    assertThat(cluster.host("a").liveFiles()).containsEntry("index", "good");
   }
 
   @Test
   @Tag("long")
   void prunesOldBlobsEverywhereAndKeepsRefusedBlobsOnlyOnAuthor() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "key", "secret");
-    cluster.awaitEqual(List.of("a", "b"));
-    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
-    for (int i = 0; i <= cluster.setExcluding().keep(); i++) {
+    cluster.awaitConvergence(List.of("a", "b"));
+    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    for (int i = 0; i <= cluster.fileSetWithExcludes().keep(); i++) {
       cluster.publish("b", "key", "next " + i);
-      cluster.awaitEqual(List.of("a", "b"));
+      cluster.awaitConvergence(List.of("a", "b"));
     }
     assertThat(cluster.publish("b", "key", "refuse a").state()).isEqualTo(State.DROPPED);
     cluster.publish("b", "key", "last");
 
     awaitThat(
         "both are gone",
-        () -> Collections.disjoint(cluster.host("a").texts(), List.of("secret", "refuse a")));
-    assertThat(cluster.host("b").texts()).contains("refuse a");
+        () ->
+            Collections.disjoint(
+                cluster.host("a").allStoredContents(), List.of("secret", "refuse a")));
+    assertThat(cluster.host("b").allStoredContents()).contains("refuse a");
   }
 
   @Test
   void warnsWhenFailedFirstVersionHasNoRollbackTarget() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat(
         "it is said",
         () ->
-            warnings("a").contains("files-behind")
-                && tree("b").text().contains("no earlier version"));
+            warningCodes("a").contains("files-behind")
+                && copyStatusOf("b").text().contains("no earlier version"));
     assertThat(cluster.publish("a", "index", "good").state()).isEqualTo(State.PROVEN);
-    awaitThat("all is well", () -> warnings("a").isEmpty());
+    awaitThat("all is well", () -> warningCodes("a").isEmpty());
   }
 
   /**
@@ -433,42 +440,42 @@ class FileSetsTest {
    */
   @Test
   void publishesNewVersionAfterRollbackFails() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "index", "old");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("a").rejectInCheck("old");
     cluster.host("b").rejectInCheck("old");
     assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
-    awaitThat("it is said", () -> warnings("a").contains("files-behind"));
+    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
     assertThat(cluster.publish("a", "index", "new").state()).isEqualTo(State.PROVEN);
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
   }
 
   @Test
   void memberWhoseReloadFailedIsNotInSync() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
     assertThat(cluster.publish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
-    awaitThat("it is said", () -> warnings("a").contains("files-behind"));
-    assertThat(tree("c").equal()).isFalse();
+    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
+    assertThat(copyStatusOf("c").equal()).isFalse();
     awaitReadiness("c", "failed to reload");
   }
 
   @Test
   void verifyReportsWhyMembersTreeIsUnreadable() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setScanFailure("out links to /etc");
-    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(PATIENCE);
-    assertThat(tree("b").equal()).isFalse();
-    assertThat(tree("b").text()).contains("out links to /etc");
+    assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(copyStatusOf("b").equal()).isFalse();
+    assertThat(copyStatusOf("b").text()).contains("out links to /etc");
     awaitReadiness("b", "cannot be read");
     assertThat(cluster.sets("a").manifest(SET, "b"))
-        .failsWithin(PATIENCE)
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("out links to /etc");
   }
@@ -479,10 +486,11 @@ class FileSetsTest {
     Function<String, List<ClusterService>> with = cluster.nodes.services;
     cluster.nodes.services = name -> name.equals("w") ? List.of() : with.apply(name);
     cluster.start();
-    awaitThat("a warns", () -> warnings("a").equals(List.of("files-differ", "files-not-started")));
+    awaitThat(
+        "a warns", () -> warningCodes("a").equals(List.of("files-differ", "files-not-started")));
     cluster.host("a").edit("index", "hello");
     assertThat(cluster.publish("a"))
-        .failsWithin(PATIENCE)
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("Waiting for: w");
     assertThat(cluster.nodes.node("a").status().awaited()).isEmpty();
@@ -490,9 +498,9 @@ class FileSetsTest {
     cluster.nodes.services = with;
     cluster.nodes.stop("w");
     cluster.restart("w");
-    awaitThat("all have them", () -> !warnings("a").contains("files-differ"));
+    awaitThat("all have them", () -> !warningCodes("a").contains("files-differ"));
     assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
   }
 
   @Test
@@ -505,67 +513,67 @@ class FileSetsTest {
     cluster.nodes.awaitState("a", NodeState.WRITING);
 
     assertThat(cluster.publish("c", "pound.cfg", "mended").state()).isEqualTo(State.PROVEN);
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     taken.countDown();
   }
 
   @Test
   void autoPublishesEditsAndWarnsWhenOnlyOneCopyExists() throws Exception {
-    begin(true, "a", "b", "w");
+    startCluster(true, "a", "b", "w");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b"));
+    cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").edit("index", "hello again");
     awaitThat(
-        "it is everywhere", () -> "hello again".equals(cluster.host("a").live().get("index")));
-    cluster.awaitEqual(List.of("a", "b"));
+        "it is everywhere", () -> "hello again".equals(cluster.host("a").liveFiles().get("index")));
+    cluster.awaitConvergence(List.of("a", "b"));
 
     cluster.kill("b");
     cluster.publish("a", "page", "by one alone");
-    awaitThat("it is said", () -> warnings("a").contains("files-one-copy"));
+    awaitThat("it is said", () -> warningCodes("a").contains("files-one-copy"));
     cluster.restart("b");
-    cluster.awaitEqual(List.of("a", "b"));
-    awaitThat("all is well", () -> warnings("a").isEmpty());
+    cluster.awaitConvergence(List.of("a", "b"));
+    awaitThat("all is well", () -> warningCodes("a").isEmpty());
   }
 
   @Test
   void memberRefusingLiveVersionKeepsItsFilesAndReportsWhy() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
     assertThat(cluster.publish("a", "page", "refuse c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
-    awaitThat("it is said", () -> warnings("a").contains("files-behind"));
-    assertThat(cluster.host("c").live()).containsOnlyKeys("index");
+    awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
+    assertThat(cluster.host("c").liveFiles()).containsOnlyKeys("index");
     awaitReadiness("c", "cannot be applied");
     cluster.publish("a", "page", "good");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     awaitReadiness("c", "");
   }
 
   @Test
   void restoresOldVersionsAndDryRunChangesNothing() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     FileSetVersion first = cluster.publish("a", "index", "one");
     cluster.publish("a", "index", "two");
     cluster.host("a").edit("index", "three");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
-        .succeedsWithin(PATIENCE)
+        .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(dry -> assertThat(dry.state()).isEqualTo(State.DROPPED))
         .satisfies(dry -> assertThat(dry.note()).isEqualTo("dry run"))
         .satisfies(dry -> assertThat(dry.why()).isNull());
-    assertThat(cluster.host("b").live()).containsEntry("index", "two");
-    cluster.awaitVersion("b");
-    assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(PATIENCE);
-    cluster.awaitEqual(List.of("a", "b", "c"));
-    assertThat(cluster.host("c").live()).containsEntry("index", "one");
-    assertThat(cluster.host("a").texts()).as("put aside").contains("three");
+    assertThat(cluster.host("b").liveFiles()).containsEntry("index", "two");
+    cluster.awaitCurrentVersion("b");
+    assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
+    cluster.awaitConvergence(List.of("a", "b", "c"));
+    assertThat(cluster.host("c").liveFiles()).containsEntry("index", "one");
+    assertThat(cluster.host("a").allStoredContents()).as("put aside").contains("three");
     assertThat(cluster.sets("c").manifest(SET, Long.toString(first.number())))
-        .succeedsWithin(PATIENCE)
-        .isEqualTo(FakeHost.manifest(cluster.host("c").live()));
+        .succeedsWithin(AWAIT_TIMEOUT)
+        .isEqualTo(FakeHost.manifest(cluster.host("c").liveFiles()));
     assertThat(cluster.sets("c").manifest(SET, "a"))
-        .succeedsWithin(PATIENCE)
-        .isEqualTo(FakeHost.manifest(cluster.host("c").live()));
+        .succeedsWithin(AWAIT_TIMEOUT)
+        .isEqualTo(FakeHost.manifest(cluster.host("c").liveFiles()));
     Hash two = Hash.of(Bytes.utf8("two").toArray());
     assertThat(cluster.sets("c").read(SET, two, 2)).isEqualTo(Bytes.utf8("tw").toArray());
   }
@@ -576,37 +584,37 @@ class FileSetsTest {
    */
   @Test
   void appliesVersionIdenticalToRevertedLocalDryRun() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "one");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("a").edit("index", "two");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
-        .succeedsWithin(PATIENCE);
+        .succeedsWithin(AWAIT_TIMEOUT);
     cluster.host("a").edit("index", "one");
-    cluster.awaitVersion("b");
+    cluster.awaitCurrentVersion("b");
     cluster.publish("b", "index", "two");
-    cluster.awaitEqual(List.of("a", "b", "c"));
-    assertThat(cluster.host("a").live()).containsEntry("index", "two");
+    cluster.awaitConvergence(List.of("a", "b", "c"));
+    assertThat(cluster.host("a").liveFiles()).containsEntry("index", "two");
   }
 
   @Test
   void restoresLastKnownVersionWithoutQuorum() throws Exception {
-    begin(false, "a", "b", "c");
+    startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "hello");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("b");
     cluster.kill("c");
     cluster.host("a").edit("index", "broken");
     awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).equal());
-    assertThat(cluster.sets("a").restoreLastKnown(SET)).succeedsWithin(PATIENCE);
+    assertThat(cluster.sets("a").restoreLastKnown(SET)).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(cluster.sets("a").status().get(0).members().get(0).equal()).isTrue();
-    assertThat(cluster.host("a").live()).containsEntry("index", "hello");
-    assertThat(cluster.host("a").texts()).contains("broken");
+    assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
+    assertThat(cluster.host("a").allStoredContents()).contains("broken");
   }
 
   @Test
   void transfersSmallBlobsInBatchesAndLargeBlobsInChunks() throws Exception {
-    begin(false, "a", "b");
+    startCluster(false, "a", "b");
     for (int i = 0; i < 2 * FileSetPeerRequest.MAX_BLOBS_PER_REQUEST; i++) {
       cluster.host("a").edit("small" + i, "text " + i);
     }
@@ -616,29 +624,30 @@ class FileSetsTest {
       cluster.host("a").edit("large" + bytes, "x".repeat(bytes));
     }
     cluster.publish("a", "larger", "x".repeat(3 * FileSetPeerRequest.CHUNK_BYTES));
-    cluster.awaitEqual(List.of("a", "b"));
-    assertThat(cluster.host("b").live()).isEqualTo(cluster.host("a").live());
+    cluster.awaitConvergence(List.of("a", "b"));
+    assertThat(cluster.host("b").liveFiles()).isEqualTo(cluster.host("a").liveFiles());
   }
 
   @Test
   void servesBlobsOnlyToMembersOfTheFileSet() throws Exception {
-    begin(false, "a", "b", "w");
+    startCluster(false, "a", "b", "w");
     FileSetVersion version = cluster.publish("a", "key", "secret");
     Hash key = Hash.of(Bytes.utf8("secret").toArray());
-    byte[] question = FileSetPeerRequest.chunk(SET, version.manifest(), key, 0).encode().toArray();
-    assertThat(cluster.sets("a").answer("b", question))
-        .succeedsWithin(PATIENCE)
+    byte[] request =
+        FileSetPeerRequest.chunkRequest(SET, version.manifest(), key, 0).encode().toArray();
+    assertThat(cluster.sets("a").answer("b", request))
+        .succeedsWithin(AWAIT_TIMEOUT)
         .isEqualTo(Bytes.utf8("secret").toArray());
-    assertThat(cluster.sets("a").answer("w", question))
-        .failsWithin(PATIENCE)
+    assertThat(cluster.sets("a").answer("w", request))
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("w is not a member");
     byte[] other =
-        FileSetPeerRequest.chunk(SET, version.manifest(), Hash.of(new byte[1]), 0)
+        FileSetPeerRequest.chunkRequest(SET, version.manifest(), Hash.of(new byte[1]), 0)
             .encode()
             .toArray();
     assertThat(cluster.sets("a").answer("b", other))
-        .failsWithin(PATIENCE)
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableThat()
         .withMessageContaining("requested hashes");
   }

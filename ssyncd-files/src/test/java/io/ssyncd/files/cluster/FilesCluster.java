@@ -42,11 +42,11 @@ final class FilesCluster implements AutoCloseable {
   final Map<String, FakeHost> hosts = new TreeMap<>();
 
   /** The names of the members whose service has reloaded, in reload order. */
-  final List<String> reloads = FakeHost.log();
+  final List<String> reloads = FakeHost.newReloadLog();
 
   private final Map<String, ClusterFiles> files = new TreeMap<>();
   private final Path directory;
-  private final boolean auto;
+  private final boolean autoPublish;
 
   /**
    * The value of the file set's {@code only} setting, which selects the replicated names. Applies
@@ -54,11 +54,11 @@ final class FilesCluster implements AutoCloseable {
    */
   List<String> only = List.of();
 
-  FilesCluster(Path directory, boolean auto, String... names) throws LogRefusedException {
+  FilesCluster(Path directory, boolean autoPublish, String... names) throws LogRefusedException {
     this.directory = directory;
-    this.auto = auto;
+    this.autoPublish = autoPublish;
     nodes = new TestCluster(directory, names);
-    nodes.services = this::files;
+    nodes.services = this::createFileSetServices;
     for (String name : names) {
       if (!name.startsWith("w")) {
         hosts.put(name, new FakeHost(name, reloads));
@@ -73,32 +73,33 @@ final class FilesCluster implements AutoCloseable {
   }
 
   private FileSet set() {
-    return setExcluding();
+    return fileSetWithExcludes();
   }
 
   /** Returns the configuration of the test's file set with the given exclude patterns. */
-  FileSet setExcluding(String... names) {
+  FileSet fileSetWithExcludes(String... names) {
     return new FileSet(
         SET,
         Path.of("/srv/web"),
         List.of(),
         List.of("check"),
         List.of("reload"),
-        auto,
+        autoPublish,
         List.of(names),
         Duration.ZERO,
         100,
         only);
   }
 
-  private List<ClusterService> files(String name) {
+  private List<ClusterService> createFileSetServices(String name) {
     FakeHost host = hosts.getOrDefault(name, new FakeHost(name, reloads));
     FakeHost.Process process = host.start(set());
     List<FileSet> sets = hosts.containsKey(name) ? List.of(set()) : List.of();
-    ClusterFiles made =
-        new ClusterFiles(sets, set -> process.of(set), process, stateDirectory(name), TUNING);
-    files.put(name, made);
-    return List.of(made);
+    ClusterFiles service =
+        new ClusterFiles(
+            sets, set -> process.reopenWith(set), process, stateDirectory(name), TUNING);
+    files.put(name, service);
+    return List.of(service);
   }
 
   /**
@@ -150,14 +151,14 @@ final class FilesCluster implements AutoCloseable {
    * Waits until the given members have the same version and files, and their services have loaded
    * those files.
    */
-  void awaitEqual(Collection<String> members) {
+  void awaitConvergence(Collection<String> members) {
     await("equal trees on " + members)
-        .atMost(TestCluster.PATIENCE)
+        .atMost(TestCluster.AWAIT_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> isEqual(members));
+        .until(() -> hasConverged(members));
   }
 
-  boolean isEqual(Collection<String> members) {
+  boolean hasConverged(Collection<String> members) {
     FakeHost first = host(members.iterator().next());
     return first.version() != 0
         && members.stream()
@@ -165,23 +166,23 @@ final class FilesCluster implements AutoCloseable {
             .allMatch(
                 host ->
                     host.version() == first.version()
-                        && host.live().equals(first.live())
-                        && host.service().equals(first.live()));
+                        && host.liveFiles().equals(first.liveFiles())
+                        && host.filesLoadedByService().equals(first.liveFiles()));
   }
 
   /** Returns the VIP holder as seen by each member, keyed by the observing member's name. */
   Map<String, String> vipHolderByMember() {
     Map<String, String> holders = new TreeMap<>();
     files.forEach(
-        (name, its) ->
-            its.requireStarted().shared().link().members().stream()
+        (name, service) ->
+            service.requireStarted().context().link().members().stream()
                 .filter(ClusterLink.Member::holdsAddress)
                 .forEach(member -> holders.put(name, member.name())));
     return holders;
   }
 
   /** Waits until the member has applied the current version and knows of no rollout in progress. */
-  void awaitVersion(String member) {
+  void awaitCurrentVersion(String member) {
     awaitThat(
         member + " is there",
         () -> {
@@ -190,8 +191,11 @@ final class FilesCluster implements AutoCloseable {
         });
   }
 
-  static void awaitThat(String what, Callable<Boolean> is) {
-    await(what).atMost(TestCluster.PATIENCE).pollInterval(Duration.ofMillis(5)).until(is);
+  static void awaitThat(String description, Callable<Boolean> condition) {
+    await(description)
+        .atMost(TestCluster.AWAIT_TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(condition);
   }
 
   @Override

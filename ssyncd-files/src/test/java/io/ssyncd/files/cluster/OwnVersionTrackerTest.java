@@ -24,19 +24,19 @@ class OwnVersionTrackerTest {
   private FilesCluster cluster;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c").start();
     cluster.publish("a", "index", "first");
-    cluster.awaitEqual(List.of("a", "b", "c"));
+    cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     cluster.close();
   }
 
   private void proposeOnBAndCrash(String text, State outcome) {
-    cluster.host("b").dieAt("acknowledge");
+    cluster.host("b").scheduleCrashAt("acknowledge");
     cluster.host("b").edit("index", text);
     var unused = cluster.publish("b");
     awaitThat("b is dead", cluster.host("b")::isDead);
@@ -45,14 +45,20 @@ class OwnVersionTrackerTest {
         "the version is " + outcome,
         () -> {
           List<FileSetVersion> all =
-              cluster.sets("a").requireStarted().shared().table().historyOf(FilesCluster.SET).all();
+              cluster
+                  .sets("a")
+                  .requireStarted()
+                  .context()
+                  .table()
+                  .historyOf(FilesCluster.SET)
+                  .all();
           return all.get(all.size() - 1).state() == outcome;
         });
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void aRevertStaysAsAnEdit(boolean anotherVersionFollows) throws Exception {
+  void keepsFileRevertedDuringDowntimeAsLocalEdit(boolean anotherVersionFollows) throws Exception {
     proposeOnBAndCrash("second", State.PROVEN);
     cluster.host("b").edit("index", "first");
     if (anotherVersionFollows) {
@@ -60,7 +66,7 @@ class OwnVersionTrackerTest {
     }
     cluster.restart("b");
     awaitThat("b follows", () -> cluster.host("b").version() == cluster.host("a").version());
-    assertThat(cluster.host("b").live()).containsEntry("index", "first");
+    assertThat(cluster.host("b").liveFiles()).containsEntry("index", "first");
     assertThat(cluster.host("b").conflictCopies).isEmpty();
   }
 
@@ -73,6 +79,6 @@ class OwnVersionTrackerTest {
         "b reports it",
         () -> cluster.sets("b").conflictCopyCounts().equals(Map.of(FilesCluster.SET, 1)));
     assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("index", "crash c"));
-    assertThat(cluster.host("b").live()).containsEntry("index", "later");
+    assertThat(cluster.host("b").liveFiles()).containsEntry("index", "later");
   }
 }

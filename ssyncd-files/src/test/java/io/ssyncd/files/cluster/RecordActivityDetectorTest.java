@@ -20,8 +20,8 @@ class RecordActivityDetectorTest {
       cluster.publish("a", "main", "one");
       assertThat(traffic.getAsBoolean()).isFalse();
 
-      cluster.nodes.f1("a").putRecord(TestCluster.session("client", 1));
-      cluster.nodes.awaitCounts(1);
+      cluster.nodes.farmEndpoint("a").putRecord(TestCluster.session("client", 1));
+      cluster.nodes.awaitSessionCountOnAll(1);
       nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
       assertThat(traffic.getAsBoolean()).isTrue();
 

@@ -30,14 +30,14 @@ class CheckTest {
   private TestHost two;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root makes a mount namespace");
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     if (two != null) {
       one.close();
       two.close();
@@ -48,17 +48,17 @@ class CheckTest {
    * Sets the second host's check command to a shell script, which receives the file set's directory
    * as {@code $1}.
    */
-  private void check(String line) {
+  private void setCheckScript(String line) {
     two.check.addAll(List.of("/bin/sh", "-c", line, "check", two.etc.toString()));
   }
 
   @Test
   void filesWrittenByCheckIntoNewDirectoryDoNotGoLive() throws Exception {
     Manifest next = one.write("new/a", "1").write("new/deep/b", "1").write("more/c", "1").collect();
-    check("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
+    setCheckScript("cd \"$1\"; echo 1 >new/deep/cache; echo 22 >more/c; chmod 777 more");
     two.applyVersion(7, next, one);
-    assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
-        .isEqualTo(ManifestCodec.digest(next));
+    assertThat(ManifestCodec.digestIgnoringTimes(two.tree().scan(ScanDepth.ALL_FILES)))
+        .isEqualTo(ManifestCodec.digestIgnoringTimes(next));
   }
 
   @Test
@@ -66,7 +66,7 @@ class CheckTest {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");
-    check(
+    setCheckScript(
         "set -e; cd \"$1\"; grep -q new a.cfg; grep -q same b.cfg; test ! -e gone;"
             + " grep -q mine local; grep -q mine certs/x.sock");
     two.open(DiskWriteObserver.NONE);
@@ -79,7 +79,7 @@ class CheckTest {
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThat(two.etc.resolve(".ssyncd/8/a.cfg")).hasContent("new");
     assertThat(two.etc.resolve(".ssyncd/8/b.cfg")).doesNotExist();
-    assertThat(two.tree().switchTo(8, next)).isFalse();
+    assertThat(two.tree().installVersion(8, next)).isFalse();
     assertThat(two.read("local")).isEqualTo("mine");
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "certs", "local");
   }
@@ -90,7 +90,7 @@ class CheckTest {
    */
   @Test
   void checksUnpublishedEditsBeforeReload() throws Exception {
-    check("! grep -q bad \"$1\"/a.cfg");
+    setCheckScript("! grep -q bad \"$1\"/a.cfg");
     two.reload.addAll(List.of("/bin/sh", "-c", "echo read >> " + dir.resolve("reloads")));
     two.write("a.cfg", "new");
     Manifest next = two.collect();
@@ -108,7 +108,7 @@ class CheckTest {
   /** Failing the reload because of an open file would roll back a valid version on all members. */
   @Test
   void reloadWaitsForFileOpenForWriting() throws Exception {
-    check("true");
+    setCheckScript("true");
     two.tree().markPublished(8, two.write("a.cfg", "new").collect());
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
@@ -128,7 +128,7 @@ class CheckTest {
   @Test
   void discardsFilesWrittenByCheck() throws Exception {
     two.applyVersion(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);
-    check("cd \"$1\"; echo checked | tee -a a.cfg b.cfg > log");
+    setCheckScript("cd \"$1\"; echo checked | tee -a a.cfg b.cfg > log");
     two.open(DiskWriteObserver.NONE);
     Manifest next = one.write("a.cfg", "new").collect();
     two.applyVersion(8, next, one);
@@ -138,8 +138,8 @@ class CheckTest {
     Manifest edited = two.write("a.cfg", "edited").collect();
     two.tree().stage(9, edited);
     two.tree().markPublished(9, edited);
-    assertThat(ManifestCodec.digest(two.tree().scan(ScanDepth.ALL_FILES)))
-        .isEqualTo(ManifestCodec.digest(edited));
+    assertThat(ManifestCodec.digestIgnoringTimes(two.tree().scan(ScanDepth.ALL_FILES)))
+        .isEqualTo(ManifestCodec.digestIgnoringTimes(edited));
     assertThat(two.read("a.cfg")).isEqualTo("edited");
   }
 
@@ -148,9 +148,10 @@ class CheckTest {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("a.cfg"), "new");
     two.write("a.cfg", "old");
-    check("grep -q new \"$1/a.cfg\"");
+    setCheckScript("grep -q new \"$1/a.cfg\"");
 
-    assertThat(two.tree().collect(from, Manifest.EMPTY, false).byPath()).containsOnlyKeys("a.cfg");
+    assertThat(two.tree().prepareForPublishing(from, Manifest.EMPTY, false).byPath())
+        .containsOnlyKeys("a.cfg");
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThatThrownBy(two::collect).hasMessageContaining("code 1");
   }
@@ -167,7 +168,7 @@ class CheckTest {
   void versionRefusedByCheckLeavesNoStagedFiles() throws Exception {
     one.write("a.cfg", "good");
     two.applyVersion(7, one.collect(), one);
-    check("echo \"line 3: $(cat \"$1/a.cfg\")\"; exit 4");
+    setCheckScript("echo \"line 3: $(cat \"$1/a.cfg\")\"; exit 4");
     two.open(DiskWriteObserver.NONE);
     Manifest next = one.write("a.cfg", "wrong").collect();
     two.fetch(next, one);

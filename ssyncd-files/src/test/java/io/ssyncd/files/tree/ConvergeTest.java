@@ -49,15 +49,16 @@ class ConvergeTest {
 
   private void assertConvergesAfter(int changes) throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
-    String how = "-Dssyncd.seed=" + seed;
+    String seedHint = "-Dssyncd.seed=" + seed;
     try (TestHost one = new TestHost(dir.resolve("one"));
         TestHost two = new TestHost(dir.resolve("two"))) {
       CompletableFuture<Void> writer =
-          CompletableFuture.runAsync(() -> change(one.etc, new SplittableRandom(seed), changes));
+          CompletableFuture.runAsync(
+              () -> applyRandomChanges(one.etc, new SplittableRandom(seed), changes));
       long version = 0;
       long began = System.nanoTime();
       while (!writer.isDone() || !digest(one).equals(digest(two))) {
-        assertThat(System.nanoTime() - began).as(how).isLessThan(TIMEOUT.toNanos());
+        assertThat(System.nanoTime() - began).as(seedHint).isLessThan(TIMEOUT.toNanos());
         if (one.tree().isScanDue()) {
           version = publish(one, two, version + 1);
         }
@@ -74,12 +75,12 @@ class ConvergeTest {
     FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
     FileSetScanner reader =
         new FileSetScanner(host.etc, host.etc, excludes, new BackgroundThrottle());
-    return ManifestCodec.digest(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
+    return ManifestCodec.digestIgnoringTimes(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
   }
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {
     try {
-      Manifest next = one.tree().collect(Manifest.EMPTY, true);
+      Manifest next = one.tree().prepareForPublishing(Manifest.EMPTY, true);
       two.applyVersion(version, next, one);
       return version;
     } catch (RefusedException e) {
@@ -88,10 +89,10 @@ class ConvergeTest {
     }
   }
 
-  private static void change(Path root, SplittableRandom random, int changes) {
+  private static void applyRandomChanges(Path root, SplittableRandom random, int changes) {
     for (int i = 0; i < changes; i++) {
       try {
-        change(root, random, "r" + i);
+        applyRandomChanges(root, random, "r" + i);
       } catch (FileSystemException e) {
         // The skipped change failed because its path was already deleted or its parent is not a
         // directory.
@@ -102,7 +103,8 @@ class ConvergeTest {
     }
   }
 
-  private static void change(Path root, SplittableRandom random, String text) throws IOException {
+  private static void applyRandomChanges(Path root, SplittableRandom random, String text)
+      throws IOException {
     Path directory = root.resolve("d" + random.nextInt(6));
     if (random.nextInt(10) == 0) {
       directory = directory.resolve("e" + random.nextInt(60));

@@ -31,7 +31,7 @@ class DiskBlobStoreTest {
   private DiskBlobStore blobs;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     blobs = new DiskBlobStore(dir.resolve("blobs"), 0);
   }
 
@@ -40,7 +40,7 @@ class DiskBlobStoreTest {
   }
 
   /** Asserts that the blob directory contains exactly one file, and returns that file. */
-  private Path file() {
+  private Path onlyFile() {
     assertThat(files()).hasSize(1);
     return files().get(0);
   }
@@ -69,7 +69,7 @@ class DiskBlobStoreTest {
     put();
     put();
     assertThat(blobs.size(HASH)).isEqualTo(KEY.length);
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file())))
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(onlyFile())))
         .isEqualTo("rw-------");
     assertThat(blobs.read(HASH, 2, 7)).asString().isEqualTo("private");
     assertThat(blobs.read(HASH, 10, 100)).asString().isEqualTo("key");
@@ -81,12 +81,12 @@ class DiskBlobStoreTest {
   void storesBlobsOfAnySizeAgainAfterDirectoryIsDeleted(int size) throws Exception {
     byte[] bytes = new byte[size];
     new Random(size).nextBytes(bytes);
-    Hash its = Hash.of(bytes);
-    blobs.put(its, new ByteArrayInputStream(bytes));
+    Hash hash = Hash.of(bytes);
+    blobs.put(hash, new ByteArrayInputStream(bytes));
     StagedTree.deleteAll(dir.resolve("blobs"));
-    assertThat(blobs.has(its)).isFalse();
-    blobs.put(its, new ByteArrayInputStream(bytes));
-    assertThat(blobs.read(its, 0, 100_000)).isEqualTo(bytes);
+    assertThat(blobs.has(hash)).isFalse();
+    blobs.put(hash, new ByteArrayInputStream(bytes));
+    assertThat(blobs.read(hash, 0, 100_000)).isEqualTo(bytes);
   }
 
   @ParameterizedTest
@@ -104,14 +104,14 @@ class DiskBlobStoreTest {
   void corruptOrTruncatedPackYieldsNoWrongDataAndCanBeReplaced() throws Exception {
     byte[] other = {1, 2, 3};
     putBatch(List.of(other, KEY));
-    Path pack = file();
+    Path pack = onlyFile();
     byte[] good = Files.readAllBytes(pack);
     for (int at = 0; at < 2 * good.length; at++) {
       byte[] bad = Arrays.copyOf(good, Math.min(at, good.length));
       if (at >= good.length) {
         bad[at - good.length] ^= (byte) 0x80;
       }
-      Files.delete(file());
+      Files.delete(onlyFile());
       Files.write(pack, bad);
       restart();
       List<Hash> missing = blobs.findMissing(List.of(Hash.of(other), HASH));
@@ -149,7 +149,7 @@ class DiskBlobStoreTest {
     restart();
     assertThat(blobs.read(HASH, 0, 100)).isEqualTo(KEY);
     blobs.retainOnly(List.of());
-    assertThat(file()).hasFileName("unreadable.pack");
+    assertThat(onlyFile()).hasFileName("unreadable.pack");
   }
 
   @Test
@@ -176,20 +176,20 @@ class DiskBlobStoreTest {
   @Test
   void secondInstanceLeavesTempFilesAloneAndPruningDeletesStaleOnes() throws Exception {
     byte[] large = new byte[200_000];
-    Hash its = Hash.of(large);
+    Hash hash = Hash.of(large);
     InputStream halfWay =
         new ByteArrayInputStream(large) {
           @Override
-          public synchronized int read(byte[] to, int from, int most) {
-            assertThat(new DiskBlobStore(dir.resolve("blobs"), 0).has(its)).isFalse();
+          public synchronized int read(byte[] to, int from, int maxBytes) {
+            assertThat(new DiskBlobStore(dir.resolve("blobs"), 0).has(hash)).isFalse();
             if (pos > large.length / 2) {
               assertThat(dir.resolve("blobs")).isNotEmptyDirectory();
             }
-            return super.read(to, from, most);
+            return super.read(to, from, maxBytes);
           }
         };
-    blobs.put(its, halfWay);
-    assertThat(blobs.has(its)).isTrue();
+    blobs.put(hash, halfWay);
+    assertThat(blobs.has(hash)).isTrue();
     put();
 
     Path left = Files.createFile(dir.resolve("blobs/7.new"));
@@ -207,7 +207,7 @@ class DiskBlobStoreTest {
     blobs.retainOnly(List.of(Hash.of(other)));
 
     assertThat(blobs.has(HASH)).isFalse();
-    assertThat(Files.readString(file(), StandardCharsets.ISO_8859_1)).doesNotContain("private");
+    assertThat(Files.readString(onlyFile(), StandardCharsets.ISO_8859_1)).doesNotContain("private");
     assertThat(blobs.read(Hash.of(other), 0, 100)).isEqualTo(other);
     restart();
     assertThat(blobs.read(Hash.of(other), 0, 100)).isEqualTo(other);

@@ -41,13 +41,13 @@ class DiskFileSetTreeTest {
   private TestHost two;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     one.close();
     two.close();
   }
@@ -59,13 +59,13 @@ class DiskFileSetTreeTest {
         .hasMessageContaining(text);
   }
 
-  private void assertEqual() throws Exception {
-    Manifest there = two.tree().scan(ScanDepth.ALL_FILES);
-    assertThat(there.entries())
+  private void assertHostsHaveSameFiles() throws Exception {
+    Manifest secondHostManifest = two.tree().scan(ScanDepth.ALL_FILES);
+    assertThat(secondHostManifest.entries())
         .usingElementComparator((a, b) -> a.equalsIgnoringTime(b) ? 0 : 1)
         .isEqualTo(one.tree().scan(ScanDepth.ALL_FILES).entries());
-    assertThat(ManifestCodec.digest(there))
-        .isEqualTo(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)));
+    assertThat(ManifestCodec.digestIgnoringTimes(secondHostManifest))
+        .isEqualTo(ManifestCodec.digestIgnoringTimes(one.tree().scan(ScanDepth.CHANGED_FILES)));
   }
 
   @Test
@@ -78,7 +78,7 @@ class DiskFileSetTreeTest {
 
     assertThat(two.applyVersion(7, one.collect(), one)).isFalse();
 
-    assertEqual();
+    assertHostsHaveSameFiles();
     assertThat(two.tree().liveVersion()).isEqualTo(7);
     assertThat(two.read("certs/current")).isEqualTo("key");
     assertThat(Files.getLastModifiedTime(two.etc.resolve("a.cfg")).toMillis())
@@ -94,7 +94,7 @@ class DiskFileSetTreeTest {
 
     assertThat(two.applyVersion(7, one.collect(), one)).isTrue();
 
-    assertEqual();
+    assertHostsHaveSameFiles();
     assertThat(two.readConflictCopy(7, "a.cfg")).isEqualTo("left over");
     assertThat(two.readConflictCopy(7, "old/b.cfg")).isEqualTo("old");
     assertThat(two.tree().conflictDirectories())
@@ -133,9 +133,9 @@ class DiskFileSetTreeTest {
         .isZero();
 
     Manifest second = one.collect();
-    one.tree().switchTo(8, second);
+    one.tree().installVersion(8, second);
     // Version 9 above republished the content of the first version.
-    assertThat(one.tree().switchTo(9, first)).isFalse();
+    assertThat(one.tree().installVersion(9, first)).isFalse();
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -151,7 +151,7 @@ class DiskFileSetTreeTest {
     one.write("file/now", "2").write("dir", "2").write("link/now", "2").link("real", "dir");
 
     assertThat(two.applyVersion(8, one.collect(), one)).isFalse();
-    assertEqual();
+    assertHostsHaveSameFiles();
   }
 
   @Test
@@ -164,9 +164,9 @@ class DiskFileSetTreeTest {
 
     assertThat(two.etc.resolve("run/x.sock")).exists();
     assertThat(two.read("local")).isEqualTo("this host's");
-    assertEqual();
+    assertHostsHaveSameFiles();
     two.open(DiskWriteObserver.NONE);
-    assertEqual();
+    assertHostsHaveSameFiles();
 
     two.write("run/new.cfg", "1");
     assertThat(two.tree().scan(ScanDepth.CHANGED_FILES).byPath())
@@ -186,7 +186,7 @@ class DiskFileSetTreeTest {
 
     two.applyVersion(7, one.collect(), one);
 
-    assertEqual();
+    assertHostsHaveSameFiles();
     assertThat(outside.resolve("a.pem")).hasContent("not yours");
     assertThat(outside.toFile().list()).containsExactly("a.pem");
   }
@@ -197,13 +197,13 @@ class DiskFileSetTreeTest {
     FileTime time = Files.getLastModifiedTime(one.etc.resolve("a"));
     Manifest first = one.collect();
     Files.setLastModifiedTime(one.etc.resolve("a"), FileTime.fromMillis(0));
-    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
-        .isEqualTo(ManifestCodec.digest(first));
+    assertThat(ManifestCodec.digestIgnoringTimes(one.tree().scan(ScanDepth.CHANGED_FILES)))
+        .isEqualTo(ManifestCodec.digestIgnoringTimes(first));
 
     one.write("a", "two");
     Files.setLastModifiedTime(one.etc.resolve("a"), time);
-    assertThat(ManifestCodec.digest(one.tree().scan(ScanDepth.CHANGED_FILES)))
-        .isNotEqualTo(ManifestCodec.digest(first));
+    assertThat(ManifestCodec.digestIgnoringTimes(one.tree().scan(ScanDepth.CHANGED_FILES)))
+        .isNotEqualTo(ManifestCodec.digestIgnoringTimes(first));
   }
 
   @Test
@@ -228,7 +228,7 @@ class DiskFileSetTreeTest {
       writer.write('!');
     }
     assertThat(two.readConflictCopy(8, "a")).isEqualTo("1!");
-    assertEqual();
+    assertHostsHaveSameFiles();
   }
 
   /**
@@ -259,7 +259,7 @@ class DiskFileSetTreeTest {
     editWithoutInotifyEvent(two, "a", "untold");
     assertThat(two.applyVersion(8, one.write("a", "2").collect(), one)).isTrue();
     assertThat(two.readConflictCopy(8, "a")).isEqualTo("untold");
-    assertEqual();
+    assertHostsHaveSameFiles();
   }
 
   @Test
@@ -270,7 +270,7 @@ class DiskFileSetTreeTest {
     assertThat(one.collect()).isNotEqualTo(first);
 
     editWithoutInotifyEvent(two, "b", "untold");
-    assertThat(two.tree().switchTo(7, first, Cause.LAST_KNOWN, false)).isTrue();
+    assertThat(two.tree().installVersion(7, first, Cause.LAST_KNOWN, false)).isTrue();
     assertThat(two.read("b")).isEqualTo("1");
   }
 
@@ -307,7 +307,7 @@ class DiskFileSetTreeTest {
     assertThat(steps)
         .filteredOn(step -> step.startsWith("rename new"))
         .containsExactly("rename new", "rename new-c");
-    assertEqual();
+    assertHostsHaveSameFiles();
   }
 
   /** For a directory that exists at staging time, only the changed files are staged. */
@@ -321,8 +321,8 @@ class DiskFileSetTreeTest {
     two.fetch(next, one);
     two.tree().stage(8, next);
     StagedTree.deleteAll(two.etc.resolve("dir"));
-    two.open(DiskWriteObserver.NONE).switchTo(8, next);
-    assertEqual();
+    two.open(DiskWriteObserver.NONE).installVersion(8, next);
+    assertHostsHaveSameFiles();
   }
 
   /** The leader extends a member's staging timeout for as long as the member reports progress. */
@@ -330,14 +330,14 @@ class DiskFileSetTreeTest {
   void stagingYieldsToSessionTrafficAndReportsProgress() throws Exception {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
     two.fetch(next, one);
-    AtomicInteger asked = new AtomicInteger();
-    two.blobs.throttleWhile(() -> asked.incrementAndGet() > 0);
-    List<Integer> told = new ArrayList<>();
-    two.tree().stage(7, next, told::add);
-    two.tree().switchTo(7, next);
-    assertThat(told).containsExactly(1, 2);
-    assertThat(asked).hasPositiveValue();
-    assertEqual();
+    AtomicInteger throttleChecks = new AtomicInteger();
+    two.blobs.throttleWhile(() -> throttleChecks.incrementAndGet() > 0);
+    List<Integer> reportedProgress = new ArrayList<>();
+    two.tree().stage(7, next, reportedProgress::add);
+    two.tree().installVersion(7, next);
+    assertThat(reportedProgress).containsExactly(1, 2);
+    assertThat(throttleChecks).hasPositiveValue();
+    assertHostsHaveSameFiles();
   }
 
   @Test
@@ -358,11 +358,13 @@ class DiskFileSetTreeTest {
     Manifest before = one.collect();
     Files.delete(one.etc.resolve("a"));
     Files.delete(one.etc.resolve("b"));
-    assertRefused(Reason.SHRUNK, "2 of 3 files", () -> one.tree().collect(before, false));
-    assertThat(one.tree().collect(before, true).entries()).hasSize(1);
+    assertRefused(
+        Reason.SHRUNK, "2 of 3 files", () -> one.tree().prepareForPublishing(before, false));
+    assertThat(one.tree().prepareForPublishing(before, true).entries()).hasSize(1);
 
     StagedTree.deleteAll(one.etc);
-    assertRefused(Reason.SHRUNK, "not a directory", () -> one.tree().collect(before, true));
+    assertRefused(
+        Reason.SHRUNK, "not a directory", () -> one.tree().prepareForPublishing(before, true));
     assertRefused(Reason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
     assertThat(one.etc).doesNotExist();
     assertThat(one.tree().liveVersion()).isZero();
@@ -371,11 +373,13 @@ class DiskFileSetTreeTest {
   @Test
   void refusesVersionWithUnknownOwner() throws Exception {
     TreeEntry file = one.write("a", "1").collect().entries().get(0);
-    TreeEntry foreign =
+    TreeEntry unknownOwnerEntry =
         new TreeEntry(
             "a", file.type(), 0644, "no-such-user", "root", 0, 1, file.hash(), file.target());
     assertRefused(
-        Reason.OWNER, "no-such-user", () -> one.tree().stage(7, new Manifest(List.of(foreign))));
+        Reason.OWNER,
+        "no-such-user",
+        () -> one.tree().stage(7, new Manifest(List.of(unknownOwnerEntry))));
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -449,8 +453,8 @@ class DiskFileSetTreeTest {
 
     assertThat(two.tree().liveVersion()).isEqualTo(8);
     await("the next scan").atMost(30, TimeUnit.SECONDS).until(two.tree()::isScanDue);
-    assertThat(ManifestCodec.digest(two.collect()))
-        .isNotEqualTo(ManifestCodec.digest(one.collect()));
+    assertThat(ManifestCodec.digestIgnoringTimes(two.collect()))
+        .isNotEqualTo(ManifestCodec.digestIgnoringTimes(one.collect()));
     assertThat(two.tree().liveVersion()).isEqualTo(8);
     assertThat(two.read("a")).isEqualTo("1");
   }
@@ -466,7 +470,7 @@ class DiskFileSetTreeTest {
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
 
     two.applyVersion(9, second, one);
-    assertThat(two.tree().switchTo(7, first)).isFalse();
+    assertThat(two.tree().installVersion(7, first)).isFalse();
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(two.tree().liveVersion()).isEqualTo(7);
   }

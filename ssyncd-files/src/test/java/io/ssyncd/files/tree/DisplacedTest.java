@@ -40,7 +40,7 @@ class DisplacedTest {
   private Manifest first;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
     first = one.write("a", "1").write("b", "1").write("c", "1").collect();
@@ -48,13 +48,13 @@ class DisplacedTest {
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     one.close();
     two.close();
   }
 
   /** Returns each reported conflict copy as a string of the form "path cause content". */
-  private List<String> copies() throws IOException {
+  private List<String> describeConflictCopies() throws IOException {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
       all.add(
@@ -67,7 +67,7 @@ class DisplacedTest {
     return all;
   }
 
-  private void conflict(long version, String local) throws Exception {
+  private void applyConflictingVersion(long version, String local) throws Exception {
     two.write("a", local);
     two.applyVersion(version, one.write("a", "version " + version).collect(), one);
   }
@@ -75,40 +75,40 @@ class DisplacedTest {
   @Test
   void aConflictIsReportedAcrossRestartsUntilItIsDismissed() throws Exception {
     two.write("b", "unrelated");
-    conflict(8, "mine");
+    applyConflictingVersion(8, "mine");
     two.open(DiskWriteObserver.NONE);
-    assertThat(copies()).containsExactly("a CONFLICT mine");
+    assertThat(describeConflictCopies()).containsExactly("a CONFLICT mine");
     assertThat(two.read("b")).isEqualTo("unrelated");
 
-    two.tree().dismiss();
+    two.tree().dismissConflictCopies();
     two.open(DiskWriteObserver.NONE);
-    assertThat(copies()).isEmpty();
+    assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.readConflictCopy(8, "a")).isEqualTo("mine");
   }
 
   @Test
-  void aCopyIsReleasedByAVersionWithItsContentButNotByAnOlderOne() throws Exception {
-    conflict(8, "mine");
+  void deletesConflictCopyOnlyWhenNewerVersionHasItsContent() throws Exception {
+    applyConflictingVersion(8, "mine");
     Manifest withIt = one.write("a", "mine").collect();
-    two.tree().releaseCopiesIn(6, withIt);
-    two.tree().releaseCopiesIn(9, one.write("a", "else").collect());
-    assertThat(copies()).hasSize(1);
+    two.tree().deleteConflictCopiesContainedIn(6, withIt);
+    two.tree().deleteConflictCopiesContainedIn(9, one.write("a", "else").collect());
+    assertThat(describeConflictCopies()).hasSize(1);
 
-    assertThat(two.tree().releaseCopiesIn(10, withIt)).isTrue();
-    assertThat(copies()).isEmpty();
+    assertThat(two.tree().deleteConflictCopiesContainedIn(10, withIt)).isTrue();
+    assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.tree().conflictDirectories()).isEmpty();
   }
 
   @Test
-  void aCopyThatIsStillOpenIsNotReleased() throws Exception {
+  void keepsConflictCopyThatIsStillOpenForWriting() throws Exception {
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
       two.applyVersion(8, one.write("a", "2").collect(), one);
-      assertThat(two.tree().releaseCopiesIn(7, first)).isFalse();
+      assertThat(two.tree().deleteConflictCopiesContainedIn(7, first)).isFalse();
       writer.write('!');
     }
-    assertThat(two.tree().releaseCopiesIn(7, first)).isTrue();
-    assertThat(copies()).containsExactly("a BEING_WRITTEN 1!");
+    assertThat(two.tree().deleteConflictCopiesContainedIn(7, first)).isTrue();
+    assertThat(describeConflictCopies()).containsExactly("a BEING_WRITTEN 1!");
   }
 
   /**
@@ -129,9 +129,9 @@ class DisplacedTest {
     Manifest next = one.write("a", "2").write("new", "2").collect();
     Path file = two.etc.resolve(path);
     two.open(
-        what -> {
+        diskOperation -> {
           try {
-            if (what.equals(step + " " + path)) {
+            if (diskOperation.equals(step + " " + path)) {
               Path written = Files.writeString(byRename ? dir.resolve("temporary") : file, "late");
               Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
             }
@@ -140,36 +140,36 @@ class DisplacedTest {
           }
         });
     two.applyVersion(8, next, one);
-    assertThat(copies()).containsExactly(path + " BEING_WRITTEN late");
+    assertThat(describeConflictCopies()).containsExactly(path + " BEING_WRITTEN late");
     assertThat(two.names()).containsExactly("a", "c", "new");
   }
 
   @Test
   void onlyDismissedCopiesArePruned() throws Exception {
     for (int version = 8; version < 13; version++) {
-      conflict(version, "mine " + version);
+      applyConflictingVersion(version, "mine " + version);
     }
-    assertThat(copies()).hasSize(5);
-    two.tree().dismiss();
-    conflict(13, "last");
+    assertThat(describeConflictCopies()).hasSize(5);
+    two.tree().dismissConflictCopies();
+    applyConflictingVersion(13, "last");
     assertThat(two.tree().conflictDirectories()).hasSize(1 + two.set().keep());
   }
 
   @Test
-  void atTheLimitOnlyChangesThatCouldAddCopiesAreRefused() throws Exception {
-    conflict(8, "mine");
+  void refusesOnlyConflictingVersionsAtConflictCopySizeLimit() throws Exception {
+    applyConflictingVersion(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
       copy.setLength(ConflictCopies.MAX_BYTES);
     }
     two.applyVersion(9, one.write("b", "2").collect(), one);
-    assertThatThrownBy(() -> conflict(10, "again"))
+    assertThatThrownBy(() -> applyConflictingVersion(10, "again"))
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("files dismiss");
     assertThat(two.read("a")).isEqualTo("again");
-    two.tree().dismiss();
-    conflict(10, "again");
-    assertThat(copies()).containsExactly("a CONFLICT again");
+    two.tree().dismissConflictCopies();
+    applyConflictingVersion(10, "again");
+    assertThat(describeConflictCopies()).containsExactly("a CONFLICT again");
   }
 
   @Test
@@ -184,8 +184,9 @@ class DisplacedTest {
     two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stage(7, first);
-    two.tree().switchTo(7, first, Cause.ROLLED_BACK, true);
-    assertThat(copies()).containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
+    two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
+    assertThat(describeConflictCopies())
+        .containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
     assertThat(two.names()).containsExactly("a", "b", "c");
     assertThat(two.read("b")).isEqualTo("pending");
   }
@@ -196,7 +197,7 @@ class DisplacedTest {
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
     assertThat(two.read("a")).isEqualTo("step 2");
-    assertThat(copies()).isEmpty();
+    assertThat(describeConflictCopies()).isEmpty();
   }
 
   @Test
@@ -219,7 +220,7 @@ class DisplacedTest {
     assertThat(FileStat.of(two.etc.resolve("keys")).permissions()).isEqualTo(0700);
     assertThat(FileStat.of(two.etc.resolve("same")).permissions()).isEqualTo(0600);
     assertThat(two.etc.resolve("keys/theirs")).exists();
-    assertThat(copies()).isEmpty();
+    assertThat(describeConflictCopies()).isEmpty();
   }
 
   /**
@@ -232,26 +233,26 @@ class DisplacedTest {
     Files.delete(two.etc.resolve("b"));
     two.write("c", "foreign");
     Manifest next = one.write("d", "1").collect();
-    failAt("rename b", next);
+    applyVersionAndCrashAt("rename b", next);
 
     two.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
     assertThat(two.names()).containsExactly("a", "b", "c", "d");
-    assertThat(copies())
+    assertThat(describeConflictCopies())
         .containsExactly("a EMPTIED deleted", "b EMPTIED deleted", "c EMPTIED foreign");
   }
 
   @Test
-  void filesOfAnUnfinishedSwitchDoNotBecomeEdits() throws Exception {
-    failAt("rename b", one.write("a", "2").write("b", "2").collect());
-    two.open(DiskWriteObserver.NONE).switchTo(7, first);
+  void filesOfPartlyAppliedVersionAreNotTreatedAsLocalEdits() throws Exception {
+    applyVersionAndCrashAt("rename b", one.write("a", "2").write("b", "2").collect());
+    two.open(DiskWriteObserver.NONE).installVersion(7, first);
     assertThat(two.read("a")).isEqualTo("1");
-    assertThat(copies()).isEmpty();
+    assertThat(describeConflictCopies()).isEmpty();
   }
 
-  private void failAt(String step, Manifest next) {
+  private void applyVersionAndCrashAt(String step, Manifest next) {
     two.open(
-        what -> {
-          if (what.equals(step)) {
+        diskOperation -> {
+          if (diskOperation.equals(step)) {
             throw new IllegalStateException("crash");
           }
         });
@@ -259,10 +260,10 @@ class DisplacedTest {
   }
 
   @Test
-  void aPreservedLinkIsNotFollowedByALaterCopy() throws Exception {
+  void conflictCopyDoesNotFollowSymlinkSavedByEarlierConflict() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
-    two.link("d", outside.toString()).tree().switchTo(7, first, Cause.LAST_KNOWN, false);
-    two.write("d/x", "mine").tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+    two.link("d", outside.toString()).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
+    two.write("d/x", "mine").tree().installVersion(7, first, Cause.LAST_KNOWN, false);
     assertThat(outside).isEmptyDirectory();
     assertThat(two.readConflictCopy(7, "d~/x")).isEqualTo("mine");
   }
@@ -295,7 +296,7 @@ class DisplacedTest {
   @Test
   void anEditThatIsMadeWhileTheCheckRunsIsCheckedToo() throws Exception {
     configureCheckAndReload();
-    two.write("a", "2").open(afterEachCheck("b", () -> "2"));
+    two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
     assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
@@ -304,7 +305,7 @@ class DisplacedTest {
   void aFileThatChangesDuringEveryCheckDoesNotPreventTheReload() throws Exception {
     configureCheckAndReload();
     AtomicInteger checks = new AtomicInteger();
-    two.write("a", "2").open(afterEachCheck("c", () -> "check " + checks.incrementAndGet()));
+    two.write("a", "2").open(editAfterEachCheck("c", () -> "check " + checks.incrementAndGet()));
     two.tree().reload();
     assertThat(checks.get()).isBetween(2, DiskFileSetTree.MAX_CHECKS);
     assertThat(dir.resolve("reloaded")).exists();
@@ -314,10 +315,10 @@ class DisplacedTest {
    * Returns an observer that edits the file after each successful check. It detects the end of a
    * check by the deletion of staging directory 0.
    */
-  private DiskWriteObserver afterEachCheck(String path, Supplier<String> text) {
-    return what -> {
+  private DiskWriteObserver editAfterEachCheck(String path, Supplier<String> text) {
+    return diskOperation -> {
       try {
-        if (what.equals("delete 0")) {
+        if (diskOperation.equals("delete 0")) {
           two.write(path, text.get());
         }
       } catch (IOException e) {
@@ -332,7 +333,7 @@ class DisplacedTest {
       two.link("link-" + link, "/outside");
     }
     List<String> steps = new ArrayList<>();
-    two.open(steps::add).switchTo(7, first, Cause.LAST_KNOWN, false);
+    two.open(steps::add).installVersion(7, first, Cause.LAST_KNOWN, false);
     assertThat(two.tree().displacedEdits()).hasSize(20);
     assertThat(steps).containsOnlyOnce("write displaced");
   }

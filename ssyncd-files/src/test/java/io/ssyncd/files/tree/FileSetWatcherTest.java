@@ -24,14 +24,14 @@ class FileSetWatcherTest {
   private FileSetWatcher watch;
 
   @BeforeEach
-  void begin() {
+  void setUp() {
     watch = new FileSetWatcher(dir, new FileSetExcludeRules(List.of("*.log")), SETTLE, clock::get);
     assertThat(watch.isScanDue()).isTrue();
     scan("");
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     watch.close();
   }
 
@@ -80,13 +80,13 @@ class FileSetWatcherTest {
   void changeNotifiesListenerAndReportsSettleDelay() throws Exception {
     CountDownLatch woken = new CountDownLatch(1);
     watch.onChange(woken::countDown);
-    assertThat(watch.dueInMs()).isGreaterThan(50_000);
+    assertThat(watch.millisUntilScanDue()).isGreaterThan(50_000);
     Files.createFile(dir.resolve("a"));
     assertThat(woken.await(30, TimeUnit.SECONDS)).isTrue();
     assertThat(watch.isScanDue()).isFalse();
-    assertThat(watch.dueInMs()).isEqualTo(SETTLE.toMillis());
+    assertThat(watch.millisUntilScanDue()).isEqualTo(SETTLE.toMillis());
     advanceClock(SETTLE);
-    assertThat(watch.dueInMs()).isZero();
+    assertThat(watch.millisUntilScanDue()).isZero();
     assertThat(watch.isScanDue()).isTrue();
   }
 

@@ -35,13 +35,13 @@ class NativeFilesTest {
   void leaseProbeNeitherFailsWritersNorKillsProcess() throws Exception {
     Path file = Files.createFile(dir.resolve("a"));
     CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> write(file));
-    int asked = 0;
+    int probeCount = 0;
     while (!writer.isDone()) {
       boolean unused = NativeFiles.isBeingWritten(file);
-      asked++;
+      probeCount++;
     }
     writer.join();
-    assertThat(asked).isPositive();
+    assertThat(probeCount).isPositive();
     assertThat(file).hasSize(3_000);
   }
 

@@ -27,14 +27,14 @@ class OnlyTest {
   private TestHost two;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
     two.only.addAll(ONLY);
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     one.close();
     two.close();
   }
@@ -61,10 +61,10 @@ class OnlyTest {
   void aVersionWithUnselectedPathsChangesNoneOfThem() throws Exception {
     two.write("b.cfg", "mine").write("c.cfg", "same").write("other/x", "mine");
     one.write("a.cfg", "1").write("b.cfg", "theirs").write("c.cfg", "same").write("other", "file");
-    Manifest whole = one.write("new", "theirs").collect();
+    Manifest unrestricted = one.write("new", "theirs").collect();
 
-    two.applyVersion(7, whole, one);
-    Manifest selected = two.tree().collect(whole, false);
+    two.applyVersion(7, unrestricted, one);
+    Manifest selected = two.tree().prepareForPublishing(unrestricted, false);
     two.applyVersion(8, selected, two);
 
     assertThat(selected.byPath()).containsOnlyKeys("a.cfg");

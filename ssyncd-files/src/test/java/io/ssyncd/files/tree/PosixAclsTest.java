@@ -28,13 +28,13 @@ class PosixAclsTest {
   private TestHost two;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     one.close();
     two.close();
   }
@@ -76,14 +76,14 @@ class PosixAclsTest {
   }
 
   @Test
-  void withholdsAKeyWhoseMaskWouldBecomeTheGroupsPermission() throws Exception {
+  void doesNotPublishFileWhoseAclMaskWouldBecomeGroupPermission() throws Exception {
     Path key = one.write("a.cfg", "1").write("shop.key", "secret").etc.resolve("shop.key");
     setAcl(key, 0600, 4);
     assertThat(FileStat.of(key).permissions()).isEqualTo(0640);
 
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
     assertThat(one.tree().omittedPaths()).containsExactly(new WithheldPath("shop.key", Cause.ACL));
-    assertThatThrownBy(() -> two.tree().collect(one.etc, Manifest.EMPTY, false))
+    assertThatThrownBy(() -> two.tree().prepareForPublishing(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
             RefusedException.class,
             e -> assertThat(e.reason()).isEqualTo(RefusedException.Reason.UNSAFE))
@@ -95,7 +95,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void withholdsEverythingInADirectoryWithAnAcl() throws Exception {
+  void doesNotPublishChangesInDirectoryWithAcl() throws Exception {
     Manifest first = one.write("keys/old", "1").collect();
     one.tree().markPublished(7, first);
     setAcl(one.etc.resolve("keys"), 0700, 5);
@@ -157,7 +157,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void aDirectoryIsOpenedOnlyAfterTheFilesItHidAreGone() throws Exception {
+  void widensDirectoryModeOnlyAfterDeletingItsPrivateFiles() throws Exception {
     chmod(one.write("dir/secret", "1").write("dir/page", "1").etc.resolve("dir"), 0700);
     two.applyVersion(7, one.collect(), one);
     Files.delete(one.etc.resolve("dir/secret"));
@@ -177,7 +177,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void aConcurrentChmodDoesNotOpenANewSecret() throws Exception {
+  void concurrentChmodDoesNotExposeLocallyRestrictedFile() throws Exception {
     chmod(one.write("a.cfg", "public").etc.resolve("a.cfg"), 0644);
     two.applyVersion(7, one.collect(), one);
     chmod(two.write("a.cfg", "secret").etc.resolve("a.cfg"), 0600);
@@ -212,15 +212,15 @@ class PosixAclsTest {
     chmod(one.write("keys/a", "1").etc.resolve("keys"), 0700);
     two.applyVersion(7, one.collect(), one);
     two.write("keys/a", "local secret");
-    Path own = two.etc.resolve(".ssyncd");
-    setAcl(own, 0755, 5);
+    Path internalDirectory = two.etc.resolve(".ssyncd");
+    setAcl(internalDirectory, 0755, 5);
     List<Integer> modes = new ArrayList<>();
-    two.open(step -> modes.add(permissions(own)));
+    two.open(step -> modes.add(permissions(internalDirectory)));
 
     two.applyVersion(8, one.write("keys/a", "2").collect(), one);
 
     assertThat(two.readConflictCopy(8, "keys/a")).isEqualTo("local secret");
     assertThat(modes).containsOnly(0700);
-    assertThat(PosixAcls.hasAccessAcl(own)).isFalse();
+    assertThat(PosixAcls.hasAccessAcl(internalDirectory)).isFalse();
   }
 }

@@ -20,17 +20,17 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class SwitchCrashTest {
   @TempDir Path dir;
-  private String last = "";
+  private String lastDiskOperation = "";
 
   /** Simulates a killed process. It extends Error so that no exception handler cleans up. */
   private static final class Killed extends Error {
     private static final long serialVersionUID = 1;
   }
 
-  private DiskWriteObserver killedAt(int step) {
+  private DiskWriteObserver crashingObserver(int step) {
     int[] left = {step};
-    return what -> {
-      last = what;
+    return diskOperation -> {
+      lastDiskOperation = diskOperation;
       if (left[0]-- == 0) {
         throw new Killed();
       }
@@ -63,18 +63,19 @@ class SwitchCrashTest {
       one.write("a", "wrong").write("b", "wrong");
       DiskFileSetTree tree =
           one.open(
-              what -> {
-                if (what.equals("rename b")) {
+              diskOperation -> {
+                if (diskOperation.equals("rename b")) {
                   throw new Killed();
                 }
               });
       tree.stage(7, first);
-      assertThatThrownBy(() -> tree.switchTo(7, first, Cause.LAST_KNOWN, false))
+      assertThatThrownBy(() -> tree.installVersion(7, first, Cause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
       Manifest found = one.open(DiskWriteObserver.NONE).scan(ScanDepth.ALL_FILES);
 
-      assertThat(ManifestCodec.digest(found)).isEqualTo(ManifestCodec.digest(first));
+      assertThat(ManifestCodec.digestIgnoringTimes(found))
+          .isEqualTo(ManifestCodec.digestIgnoringTimes(first));
     }
   }
 
@@ -102,37 +103,37 @@ class SwitchCrashTest {
       two.fetch(next, one);
 
       boolean killed = false;
-      DiskFileSetTree tree = two.open(killedAt(step));
+      DiskFileSetTree tree = two.open(crashingObserver(step));
       try {
         tree.stage(8, next);
-        assertThat(tree.switchTo(8, next)).isTrue();
+        assertThat(tree.installVersion(8, next)).isTrue();
       } catch (Killed e) {
         killed = true;
       }
 
-      String where = "killed before: " + last;
+      String crashDescription = "killed before: " + lastDiskOperation;
       tree = two.open(DiskWriteObserver.NONE);
       Manifest found = tree.scan(ScanDepth.ALL_FILES);
       // The crash occurred before the version switch began, so apply the version again.
       if (tree.liveVersion() == 7) {
-        assertThat(two.read("a")).as(where).isEqualTo("edited");
+        assertThat(two.read("a")).as(crashDescription).isEqualTo("edited");
         tree.stage(8, next);
-        assertThat(tree.switchTo(8, next)).as(where).isTrue();
+        assertThat(tree.installVersion(8, next)).as(crashDescription).isTrue();
         found = tree.scan(ScanDepth.ALL_FILES);
       }
-      assertThat(tree.liveVersion()).as(where).isEqualTo(8);
+      assertThat(tree.liveVersion()).as(crashDescription).isEqualTo(8);
       one.write("gone", "edited").write("own/file", "new");
       Files.delete(one.etc.resolve("unwanted"));
-      assertThat(ManifestCodec.digest(found))
-          .as(where)
-          .isEqualTo(ManifestCodec.digest(one.collect()));
+      assertThat(ManifestCodec.digestIgnoringTimes(found))
+          .as(crashDescription)
+          .isEqualTo(ManifestCodec.digestIgnoringTimes(one.collect()));
       assertThat(tree.displacedEdits())
-          .as(where)
+          .as(crashDescription)
           .extracting(DisplacedEdit::path)
           .containsExactlyInAnyOrder("a", "dir/mine", "gone");
-      assertThat(two.readConflictCopy(8, "a")).as(where).isEqualTo("edited");
-      assertThat(two.readConflictCopy(8, "dir/mine")).as(where).isEqualTo("new");
-      assertThat(two.etc.resolve(".ssyncd/journal")).as(where).doesNotExist();
+      assertThat(two.readConflictCopy(8, "a")).as(crashDescription).isEqualTo("edited");
+      assertThat(two.readConflictCopy(8, "dir/mine")).as(crashDescription).isEqualTo("new");
+      assertThat(two.etc.resolve(".ssyncd/journal")).as(crashDescription).doesNotExist();
       return killed;
     }
   }

@@ -74,7 +74,7 @@ final class TestHost implements AutoCloseable {
   }
 
   Manifest collect() throws Exception {
-    return tree().collect(Manifest.EMPTY, false);
+    return tree().prepareForPublishing(Manifest.EMPTY, false);
   }
 
   void fetch(Manifest next, TestHost from) throws IOException {
@@ -91,7 +91,7 @@ final class TestHost implements AutoCloseable {
   boolean applyVersion(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
     tree().stage(version, next);
-    return tree().switchTo(version, next);
+    return tree().installVersion(version, next);
   }
 
   /**

@@ -36,7 +36,7 @@ class UndoneTest {
   private Manifest first;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     one = new TestHost(dir.resolve("one"));
     two = new TestHost(dir.resolve("two"));
     one.write("a", "1").write("b", "1").write("c", "1").write("d/x", "1");
@@ -47,7 +47,7 @@ class UndoneTest {
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     one.close();
     two.close();
   }
@@ -64,7 +64,7 @@ class UndoneTest {
    * Returns each undone local change as "path cause", followed by the conflict copy's content or a
    * description of the change.
    */
-  private List<String> reports() throws IOException {
+  private List<String> describeUndoneChanges() throws IOException {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
       String what = each.hasCopy() ? two.read(each.copy()) : each.undone().split(" and ", -1)[0];
@@ -75,7 +75,7 @@ class UndoneTest {
 
   private void rollBack(long version, Manifest edited) throws Exception {
     two.tree().stage(7, first);
-    two.tree().switchTo(7, first, Cause.ROLLED_BACK, true);
+    two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
     two.tree().preserveRolledBack(version, edited, first);
   }
 
@@ -86,12 +86,13 @@ class UndoneTest {
     Manifest edited = two.collect();
     two.tree().markPublished(8, edited);
     rollBack(8, edited);
-    two.open(DiskWriteObserver.NONE).releaseCopiesIn(9, first);
-    assertThat(reports()).containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
+    two.open(DiskWriteObserver.NONE).deleteConflictCopiesContainedIn(9, first);
+    assertThat(describeUndoneChanges())
+        .containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
 
     two.applyVersion(10, edited, two);
-    assertThat(two.tree().releaseCopiesIn(10, edited)).isTrue();
-    assertThat(reports()).isEmpty();
+    assertThat(two.tree().deleteConflictCopiesContainedIn(10, edited)).isTrue();
+    assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
@@ -100,11 +101,13 @@ class UndoneTest {
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
     Files.setAttribute(two.etc.resolve("c"), "unix:uid", 54321);
-    two.tree().switchTo(7, first, Cause.CHECK_FAILED, false);
-    assertThat(reports()).hasSize(3).contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
+    two.tree().installVersion(7, first, Cause.CHECK_FAILED, false);
+    assertThat(describeUndoneChanges())
+        .hasSize(3)
+        .contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
     assertThat(two.tree().displacedEdits())
         .anyMatch(each -> each.undone().contains("owner 54321:"));
-    two.tree().dismiss();
+    two.tree().dismissConflictCopies();
     assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
   }
 
@@ -114,8 +117,9 @@ class UndoneTest {
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
     two.applyVersion(8, next, one);
-    two.tree().releaseCopiesIn(8, next);
-    assertThat(reports()).containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
+    two.tree().deleteConflictCopiesContainedIn(8, next);
+    assertThat(describeUndoneChanges())
+        .containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
   }
 
   @Test
@@ -123,7 +127,7 @@ class UndoneTest {
     chmod(one, "a", 0640);
     chmod(two, "a", 0755);
     two.applyVersion(8, one.collect(), one);
-    assertThat(reports()).containsExactly("a CONFLICT mode 0755");
+    assertThat(describeUndoneChanges()).containsExactly("a CONFLICT mode 0755");
   }
 
   @Test
@@ -133,20 +137,20 @@ class UndoneTest {
     two.tree().read();
     two.write("a", "again").applyVersion(8, one.collect(), one);
     assertThat(two.read("a")).isEqualTo("again");
-    assertThat(reports()).isEmpty();
+    assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
   void doesNotReportDeletionsUndoneByOperatorRestore() throws Exception {
     Files.delete(two.etc.resolve("a"));
-    two.tree().switchTo(7, first, Cause.LAST_KNOWN, false);
-    assertThat(reports()).isEmpty();
+    two.tree().installVersion(7, first, Cause.LAST_KNOWN, false);
+    assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
   void aDeletionAfterTheProposalOfAFirstVersionIsReported() throws Exception {
     Files.delete(one.etc.resolve("a"));
-    one.open(DiskWriteObserver.NONE).switchTo(7, first, Cause.CONFLICT, true);
+    one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
   }
 
@@ -157,7 +161,7 @@ class UndoneTest {
     two.write("a", "later");
     rollBack(8, edited);
     two.tree().preserveRolledBack(8, edited, first);
-    assertThat(reports())
+    assertThat(describeUndoneChanges())
         .containsExactlyInAnyOrder(
             "a CONFLICT later", "a ROLLED_BACK shared", "b ROLLED_BACK kept");
   }
@@ -181,8 +185,8 @@ class UndoneTest {
           }
         });
     assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
-    assertThat(two.open(DiskWriteObserver.NONE).resumeInterruptedSwitch()).isEqualTo(8);
-    assertThat(reports())
+    assertThat(two.open(DiskWriteObserver.NONE).resumeInterruptedInstall()).isEqualTo(8);
+    assertThat(describeUndoneChanges())
         .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
   }
 
@@ -201,7 +205,7 @@ class UndoneTest {
 
     assertThat(two.read("a")).isEqualTo("2");
     assertThat(two.etc.resolve("d")).doesNotExist();
-    assertThat(reports()).isEmpty();
+    assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
@@ -217,19 +221,19 @@ class UndoneTest {
           }
         });
     two.applyVersion(8, one.write("a", "2").collect(), one);
-    assertThat(reports()).containsExactly("a BEING_WRITTEN mode 0600");
+    assertThat(describeUndoneChanges()).containsExactly("a BEING_WRITTEN mode 0600");
   }
 
   @ParameterizedTest
   @ValueSource(ints = {253, 255})
-  void copiesOfALongNameStayWithinTheLimit(int length) throws Exception {
+  void conflictCopyNamesStayWithinFileNameLengthLimit(int length) throws Exception {
     String name = "n".repeat(length);
     List<String> expected = new ArrayList<>();
     for (int round = 0; round < 4; round++) {
-      two.write(name, "edit " + round).tree().switchTo(7, first, Cause.LAST_KNOWN, false);
+      two.write(name, "edit " + round).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
       expected.add(name + " LAST_KNOWN edit " + round);
     }
-    assertThat(reports()).isEqualTo(expected);
+    assertThat(describeUndoneChanges()).isEqualTo(expected);
   }
 
   private void configureCheckAndReload() {
@@ -240,7 +244,7 @@ class UndoneTest {
   }
 
   @Test
-  void aStickyBitPreventsPublicationButNoReload() throws Exception {
+  void stickyBitBlocksPublishingButNotReload() throws Exception {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
@@ -278,7 +282,7 @@ class UndoneTest {
     if (!kind.equals("owner")) {
       assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
       two.tree().stage(8, next);
-      two.tree().switchTo(8, next, Cause.CHECK_FAILED, false);
+      two.tree().installVersion(8, next, Cause.CHECK_FAILED, false);
       assertThat(two.tree().displacedEdits()).singleElement().matches(DisplacedEdit::hasCopy);
     }
     two.tree().reload();

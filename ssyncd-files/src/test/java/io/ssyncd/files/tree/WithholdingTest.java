@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class WithholdingTest {
   private static final Duration SETTLE = Duration.ofMillis(50);
-  private static final Duration LIMIT = Duration.ofSeconds(10);
+  private static final Duration MAX_DELAY = Duration.ofSeconds(10);
 
   @TempDir Path dir;
   private final AtomicLong clock = new AtomicLong();
@@ -44,7 +44,7 @@ class WithholdingTest {
   private int markers;
 
   @BeforeEach
-  void begin() throws Exception {
+  void setUp() throws Exception {
     host = new TestHost(dir.resolve("host"));
     other = new TestHost(dir.resolve("other"));
     base = other.write("shop.pem", "old").write("run/status", "0").write("a.cfg", "1").collect();
@@ -57,7 +57,7 @@ class WithholdingTest {
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     tree.close();
     other.close();
   }
@@ -84,10 +84,10 @@ class WithholdingTest {
         .atMost(Duration.ofSeconds(30))
         .pollInSameThread()
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> tree.changedNanos(path) == clock.get());
+        .until(() -> tree.lastChangeNanos(path) == clock.get());
   }
 
-  private void settle() throws Exception {
+  private void settleAndScan() throws Exception {
     awaitEvents();
     advanceClock(SETTLE);
     assertThat(tree.isScanDue()).isTrue();
@@ -98,16 +98,16 @@ class WithholdingTest {
    * Advances the clock by the maximum publishing delay, makes one more change, and returns the
    * manifest collected by the next scan.
    */
-  private Manifest scanAtTheLimit(Change change) throws Exception {
+  private Manifest scanAfterMaxDelay(Change change) throws Exception {
     awaitEvents();
-    advanceClock(LIMIT);
+    advanceClock(MAX_DELAY);
     change.run();
     awaitEvents();
     assertThat(tree.isScanDue()).isTrue();
     awaitFileTimes();
     tree.scan(ScanDepth.CHANGED_FILES);
     assertThat(tree.isSettled()).isTrue();
-    return tree.collectScanned(base);
+    return tree.prepareLastScanForPublishing(base);
   }
 
   /**
@@ -123,13 +123,13 @@ class WithholdingTest {
     void run() throws Exception;
   }
 
-  private static void assertHas(Manifest manifest, String path, String text) {
+  private static void assertFileContent(Manifest manifest, String path, String text) {
     assertThat(manifest.byPath().get(path).hash())
         .as(path)
         .isEqualTo(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
   }
 
-  private void shell(String script) throws Exception {
+  private void runShell(String script) throws Exception {
     ExternalCommand.run(List.of("sh", "-ec", "cd \"$0\"; " + script, host.etc.toString()))
         .assertSuccess();
   }
@@ -140,22 +140,22 @@ class WithholdingTest {
     awaitEvents();
     assertThat(tree.isSettled()).isFalse();
 
-    Manifest next = scanAtTheLimit(() -> host.write("run/status", "2"));
+    Manifest next = scanAfterMaxDelay(() -> host.write("run/status", "2"));
 
-    assertHas(next, "shop.pem", "new");
-    assertHas(next, "run/status", "0");
+    assertFileContent(next, "shop.pem", "new");
+    assertFileContent(next, "run/status", "0");
     assertThat(tree.withheldPaths())
         .containsExactly(new WithheldPath("run/status", Cause.CHANGING));
 
     advanceClock(SETTLE);
     assertThat(tree.isScanDue()).isTrue();
-    assertHas(tree.scan(ScanDepth.CHANGED_FILES), "run/status", "2");
+    assertFileContent(tree.scan(ScanDepth.CHANGED_FILES), "run/status", "2");
     assertThat(tree.withheldPaths()).isEmpty();
   }
 
   @Test
   void aWithheldFileDoesNotDelayLaterEdits() throws Exception {
-    scanAtTheLimit(() -> host.write("run/status", "1"));
+    scanAfterMaxDelay(() -> host.write("run/status", "1"));
     host.write("shop.pem", "new");
     awaitEvents();
     advanceClock(SETTLE);
@@ -166,67 +166,69 @@ class WithholdingTest {
     tree.scan(ScanDepth.CHANGED_FILES);
 
     assertThat(tree.isSettled()).isTrue();
-    assertHas(tree.collectScanned(base), "shop.pem", "new");
-    assertHas(tree.collectScanned(base), "run/status", "0");
-    assertHas(tree.collect(base, false), "run/status", "2");
+    assertFileContent(tree.prepareLastScanForPublishing(base), "shop.pem", "new");
+    assertFileContent(tree.prepareLastScanForPublishing(base), "run/status", "0");
+    assertFileContent(tree.prepareForPublishing(base, false), "run/status", "2");
     assertThat(tree.omittedPaths()).as("files write takes a closed file as it is").isEmpty();
   }
 
   @Test
   void doesNotPublishDeletionUntilItSettles() throws Exception {
-    Manifest next = scanAtTheLimit(() -> StagedTree.deleteAll(host.etc.resolve("run")));
+    Manifest next = scanAfterMaxDelay(() -> StagedTree.deleteAll(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
     assertThat(tree.read()).isEqualTo(base);
 
-    settle();
-    assertThat(tree.collectScanned(base).byPath()).containsOnlyKeys("a.cfg", "shop.pem");
+    settleAndScan();
+    assertThat(tree.prepareLastScanForPublishing(base).byPath())
+        .containsOnlyKeys("a.cfg", "shop.pem");
   }
 
   @Test
-  void shortLivedFilesWithNewNamesDelayEachEditOnlyUntilTheLimit() throws Exception {
+  void shortLivedFilesDelayPublishingByAtMostMaxDelay() throws Exception {
     for (int round = 0; round < 3; round++) {
       String name = "tmp-" + round;
       host.write("shop.pem", name);
 
-      Manifest next = scanAtTheLimit(() -> host.write(name, "x").write(name + ".d/in", "x"));
+      Manifest next = scanAfterMaxDelay(() -> host.write(name, "x").write(name + ".d/in", "x"));
 
-      assertHas(next, "shop.pem", name);
+      assertFileContent(next, "shop.pem", name);
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
       assertThat(tree.withheldPaths()).contains(new WithheldPath(name, Cause.CHANGING));
-      shell("rm -r tmp-*");
+      runShell("rm -r tmp-*");
     }
   }
 
   @Test
-  void waitsForAnOpenFileUntilTheLimitAndPublishesItOnceClosed() throws Exception {
+  void waitsForOpenFileUntilMaxDelayAndPublishesItOnceClosed() throws Exception {
     try (OutputStream writer = Files.newOutputStream(host.etc.resolve("a.cfg"))) {
       writer.write('h');
       host.write("shop.pem", "new");
-      settle();
+      settleAndScan();
       advanceClock(SETTLE);
       assertThat(tree.isSettled()).isFalse();
       assertThat(tree.withheldPaths()).isEmpty();
-      assertThatThrownBy(() -> tree.collect(base, false)).hasMessageContaining("a.cfg is still");
+      assertThatThrownBy(() -> tree.prepareForPublishing(base, false))
+          .hasMessageContaining("a.cfg is still");
 
-      Manifest next = scanAtTheLimit(() -> {});
+      Manifest next = scanAfterMaxDelay(() -> {});
 
-      assertHas(next, "shop.pem", "new");
-      assertHas(next, "a.cfg", "1");
+      assertFileContent(next, "shop.pem", "new");
+      assertFileContent(next, "a.cfg", "1");
       assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("a.cfg", Cause.OPEN));
-      settle();
+      settleAndScan();
       assertThat(tree.isSettled()).isTrue();
-      assertThat(tree.collect(base, false)).isEqualTo(next);
+      assertThat(tree.prepareForPublishing(base, false)).isEqualTo(next);
       assertThat(tree.omittedPaths()).isEqualTo(tree.withheldPaths());
     }
-    advanceClock(LIMIT.dividedBy(2));
+    advanceClock(MAX_DELAY.dividedBy(2));
     assertThat(tree.isScanDue()).isTrue();
-    assertHas(tree.scan(ScanDepth.CHANGED_FILES), "a.cfg", "h");
+    assertFileContent(tree.scan(ScanDepth.CHANGED_FILES), "a.cfg", "h");
     assertThat(tree.withheldPaths()).isEmpty();
   }
 
   @Test
-  void aLongSettleDoesNotLetAnOpenFileDelayAReload() throws Exception {
+  void longSettleTimeDoesNotExtendReloadDelayForOpenFile() throws Exception {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
@@ -239,7 +241,7 @@ class WithholdingTest {
           .hasMessageContaining(
               WithheldPath.describe(List.of(new WithheldPath("log", Cause.OPEN))));
 
-      advanceClock(LIMIT);
+      advanceClock(MAX_DELAY);
 
       assertThatCode(tree::reload).doesNotThrowAnyException();
       assertThat(tree.isSettled()).isFalse();
@@ -251,33 +253,33 @@ class WithholdingTest {
     try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
       log.setLength(TreeRules.MAX_FILE_BYTES + 1);
 
-      assertThat(scanAtTheLimit(() -> {})).isEqualTo(base);
+      assertThat(scanAfterMaxDelay(() -> {})).isEqualTo(base);
       assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("log", Cause.OPEN));
     }
   }
 
   @Test
   void withholdsUnusualNamesAtOnceAndEscapesThem() throws Exception {
-    shell("touch \"$(printf 'caf\\351.html')\" \"$(printf 'a\\033b')\"; echo new > shop.pem");
-    shell("ln -s \"$(printf 'caf\\351.html')\" link");
+    runShell("touch \"$(printf 'caf\\351.html')\" \"$(printf 'a\\033b')\"; echo new > shop.pem");
+    runShell("ln -s \"$(printf 'caf\\351.html')\" link");
 
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
-    assertHas(next, "shop.pem", "new\n");
+    assertFileContent(next, "shop.pem", "new\n");
     assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
     assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
             new WithheldPath("a\\x1Bb", Cause.NAME),
             new WithheldPath("caf\\xE9.html", FileNameEncoding.causeForUndecodableName(Cause.NAME)),
             new WithheldPath("link", FileNameEncoding.causeForUndecodableName(Cause.TARGET)));
-    assertThatThrownBy(() -> other.tree().collect(host.etc, base, false))
+    assertThatThrownBy(() -> other.tree().prepareForPublishing(host.etc, base, false))
         .as("--from takes all or nothing")
         .hasMessageContaining("caf\\xE9.html");
   }
 
   @Test
   void reportsContentThatIsNamedLikeVimsTestFile() throws Exception {
-    shell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
+    runShell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
 
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
 
@@ -290,15 +292,15 @@ class WithholdingTest {
 
   @Test
   void anUnusualNameSurvivesTheDeletionOfItsDirectory() throws Exception {
-    shell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
+    runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
     StagedTree.deleteAll(other.etc.resolve("run"));
     Manifest next = other.collect();
 
     host.fetch(next, other);
     tree.stage(8, next);
-    tree.switchTo(8, next);
+    tree.installVersion(8, next);
 
-    shell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
+    runShell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
     assertThat(tree.scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
     assertThat(tree.withheldPaths())
         .map(WithheldPath::path)
@@ -312,9 +314,9 @@ class WithholdingTest {
       lock.flush();
       host.write("shop.pem", "new");
 
-      Manifest next = tree.collect(base, false);
+      Manifest next = tree.prepareForPublishing(base, false);
 
-      assertHas(next, "shop.pem", "new");
+      assertFileContent(next, "shop.pem", "new");
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
       assertThat(tree.omittedPaths()).isEmpty();
     }

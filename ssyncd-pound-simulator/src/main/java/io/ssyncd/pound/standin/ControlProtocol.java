@@ -65,13 +65,13 @@ public final class ControlProtocol {
    * @param out receives the response lines; the last starts with {@code ok} or {@code err}
    */
   public void execute(String line, Consumer<String> out) {
-    String answer;
+    String response;
     try {
-      answer = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), out);
+      response = dispatch(new CommandTokens(List.of(line.strip().split("[ \t]+"))), out);
     } catch (IllegalArgumentException | IllegalStateException | IOException e) {
-      answer = "err " + e.getMessage();
+      response = "err " + e.getMessage();
     }
-    out.accept(answer);
+    out.accept(response);
   }
 
   private String dispatch(CommandTokens w, Consumer<String> out) throws IOException {

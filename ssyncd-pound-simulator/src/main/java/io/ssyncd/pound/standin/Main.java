@@ -72,13 +72,14 @@ public final class Main {
       if (farm.name().getBytes(StandardCharsets.UTF_8).length >= Farm.FATAL_NAME_BYTES) {
         halt("a farm name of " + farm.name().length() + " characters crashes Pound");
       }
-      PoundSimulator.Options how =
+      PoundSimulator.Options simulatorOptions =
           new PoundSimulator.Options(
               Duration.ofMillis(longOption(options, "sweep", 60_000)),
               clock,
               longOption(options, "seed", 1),
               Boolean.parseBoolean(options.get("moves-buffer")));
-      return PoundSimulator.start(farm, Path.of(options.getOrDefault("dir", "/tmp")), how);
+      return PoundSimulator.start(
+          farm, Path.of(options.getOrDefault("dir", "/tmp")), simulatorOptions);
     } catch (PoundCfgException e) {
       throw exit(CONFIGURATION, String.valueOf(e.getMessage()));
     } catch (IOException | IllegalArgumentException e) {

@@ -19,7 +19,7 @@ final class PoundAddressFormat {
    * Returns the text that Pound sends for an {@code Address} directive: the resolved IP address in
    * {@code inet_ntop} format. Pound treats an unresolvable name as a Unix socket.
    */
-  static String toSessionContent(String address) {
+  static String formatBackendAddress(String address) {
     try {
       return formatIp(InetAddress.getByName(address).getAddress());
     } catch (UnknownHostException e) {

@@ -186,7 +186,7 @@ public final class PoundCfgReader {
     if (address == null) {
       throw new PoundCfgException(where + ": the BackEnd block has no Address");
     }
-    return new Backend(PoundAddressFormat.toSessionContent(address), port, priority, disabled);
+    return new Backend(PoundAddressFormat.formatBackendAddress(address), port, priority, disabled);
   }
 
   private void skipBlock() throws PoundCfgException {

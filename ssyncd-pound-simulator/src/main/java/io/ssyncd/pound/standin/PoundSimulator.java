@@ -38,11 +38,11 @@ public final class PoundSimulator implements Closeable {
    *     on {@link #expireSessions}
    * @param clock supplies Unix seconds
    * @param seed the random seed for choosing backends
-   * @param movesBuffer whether to imitate Pound's cost of 0.1 to 0.2 ms per session write, which
-   *     comes from moving its 6.5 MB receive buffer
+   * @param simulateWriteCost whether to imitate Pound's cost of 0.1 to 0.2 ms per session write,
+   *     which comes from moving its 6.5 MB receive buffer
    */
   public record Options(
-      Duration sweepInterval, LongSupplier clock, long seed, boolean movesBuffer) {
+      Duration sweepInterval, LongSupplier clock, long seed, boolean simulateWriteCost) {
     /**
      * Uses Pound's expiry interval ({@code EXPIRE_TO}) and the system clock, and does not imitate
      * Pound's slow writes.
@@ -57,12 +57,12 @@ public final class PoundSimulator implements Closeable {
 
     /** Returns a copy with a different interval for deleting expired sessions. */
     public Options withSweepInterval(Duration interval) {
-      return new Options(interval, clock, seed, movesBuffer);
+      return new Options(interval, clock, seed, simulateWriteCost);
     }
 
     /** Returns a copy with a different clock. */
     public Options withClock(LongSupplier unixSeconds) {
-      return new Options(sweepInterval, unixSeconds, seed, movesBuffer);
+      return new Options(sweepInterval, unixSeconds, seed, simulateWriteCost);
     }
   }
 
@@ -202,7 +202,7 @@ public final class PoundSimulator implements Closeable {
 
   /** Deletes the sessions whose TTL has expired, and returns their number. */
   public int expireSessions() {
-    return requireLiveWorker().expire();
+    return requireLiveWorker().expireSessions();
   }
 
   /**

@@ -41,11 +41,11 @@ final class ReceiveBuffer {
   private final byte[] simulatedPoundBuffer;
 
   /**
-   * @param moves whether to imitate the CPU cost of Pound, which moves its entire receive buffer
-   *     after each request
+   * @param simulateWriteCost whether to imitate the CPU cost of Pound, which moves its entire
+   *     receive buffer after each request
    */
-  ReceiveBuffer(boolean moves) {
-    simulatedPoundBuffer = new byte[moves ? CAPACITY : 0];
+  ReceiveBuffer(boolean simulateWriteCost) {
+    simulatedPoundBuffer = new byte[simulateWriteCost ? CAPACITY : 0];
   }
 
   void append(ByteBuffer received) throws PoundCrashException {
@@ -178,7 +178,7 @@ final class ReceiveBuffer {
   private static byte[] readAsCString(byte[] field, int contentSize) {
     byte[] text = ServiceTable.untilNul(field);
     boolean ended = text.length < field.length;
-    return ended || !fillsMallocBlock(field.length) ? text : withNextBlockSize(text, contentSize);
+    return ended || !fillsMallocBlock(field.length) ? text : appendHeapGarbage(text, contentSize);
   }
 
   /**
@@ -194,7 +194,7 @@ final class ReceiveBuffer {
    * garbage is the malloc size field of the next heap block (which holds the backend address), with
    * its flag bits (in use, non-main arena), up to the first zero byte.
    */
-  private static byte[] withNextBlockSize(byte[] key, int contentSize) {
+  private static byte[] appendHeapGarbage(byte[] key, int contentSize) {
     int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;
     byte[] garbled = Arrays.copyOf(key, key.length + (block > 0xff ? 2 : 1));
     garbled[key.length] = (byte) block;

@@ -23,7 +23,7 @@ final class ServiceTable {
   private final int listener;
   private final int service;
   private final Farm.Service config;
-  private final SimulatorEventSender announcer;
+  private final SimulatorEventSender eventSender;
   private final LongSupplier clock;
   private final SplittableRandom random;
   private final SessionHash sessions = new SessionHash();
@@ -35,13 +35,13 @@ final class ServiceTable {
       int listener,
       int service,
       Farm.Service config,
-      SimulatorEventSender announcer,
+      SimulatorEventSender eventSender,
       LongSupplier clock,
       SplittableRandom random) {
     this.listener = listener;
     this.service = service;
     this.config = config;
-    this.announcer = announcer;
+    this.eventSender = eventSender;
     this.clock = clock;
     this.random = random;
     this.disabled = new boolean[config.backends().size()];
@@ -107,11 +107,11 @@ final class ServiceTable {
    * Refreshes or creates a session for a key in a response from the Emergency backend. Responses of
    * COOKIE and HEADER services can carry such a key.
    */
-  synchronized void simulateEmergencyResponse(byte[] answerKey) {
+  synchronized void simulateEmergencyResponse(byte[] responseKey) {
     if (config.emergency() == null) {
       throw new IllegalArgumentException("the service has no Emergency");
     }
-    byte[] key = truncateKey(answerKey);
+    byte[] key = truncateKey(responseKey);
     if (refresh(key) == null) {
       add(key, EMERGENCY, 0);
     }
@@ -223,7 +223,7 @@ final class ServiceTable {
   }
 
   private void sendEvent(int action, Entry e) {
-    announcer.sendEvent(
+    eventSender.sendEvent(
         action, listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess);
   }
 

@@ -22,18 +22,18 @@ final class SimulatorSessionTables {
   private final List<ServiceTable> globals = new ArrayList<>();
 
   SimulatorSessionTables(
-      Farm farm, SimulatorEventSender announcer, LongSupplier clock, SplittableRandom random) {
+      Farm farm, SimulatorEventSender eventSender, LongSupplier clock, SplittableRandom random) {
     for (Farm.Listener listener : farm.listeners()) {
       List<ServiceTable> services = new ArrayList<>();
       for (Farm.Service service : listener.services()) {
         services.add(
             new ServiceTable(
-                listeners.size(), services.size(), service, announcer, clock, random.split()));
+                listeners.size(), services.size(), service, eventSender, clock, random.split()));
       }
       listeners.add(services);
     }
     for (Farm.Service service : farm.globals()) {
-      globals.add(new ServiceTable(0, 0, service, announcer, clock, random.split()));
+      globals.add(new ServiceTable(0, 0, service, eventSender, clock, random.split()));
     }
   }
 

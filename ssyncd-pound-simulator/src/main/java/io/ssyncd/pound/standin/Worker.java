@@ -55,12 +55,14 @@ final class Worker implements Closeable {
           onCrash.accept(reason);
         };
     SyncServer server =
-        new SyncServer(socket, stream, handler, new ReceiveBuffer(options.movesBuffer()), end);
+        new SyncServer(
+            socket, stream, handler, new ReceiveBuffer(options.simulateWriteCost()), end);
     Worker worker = new Worker(tables, stream, handler, server, sweeper);
     long millis = options.sweepInterval().toMillis();
     if (millis > 0) {
       var unused =
-          sweeper.scheduleAtFixedRate(worker::expire, millis, millis, TimeUnit.MILLISECONDS);
+          sweeper.scheduleAtFixedRate(
+              worker::expireSessions, millis, millis, TimeUnit.MILLISECONDS);
     }
     return worker;
   }
@@ -84,12 +86,12 @@ final class Worker implements Closeable {
     return tables;
   }
 
-  int expire() {
-    int gone = 0;
+  int expireSessions() {
+    int expiredCount = 0;
     for (ServiceTable service : tables.allServices()) {
-      gone += service.expire();
+      expiredCount += service.expire();
     }
-    return gone;
+    return expiredCount;
   }
 
   void setStalled(boolean stalled) {

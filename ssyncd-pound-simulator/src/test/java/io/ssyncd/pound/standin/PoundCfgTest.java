@@ -155,6 +155,6 @@ class PoundCfgTest {
     "/run/app.sock, '\u0001'",
   })
   void formatsBackendAddressesLikePound(String address, String content) {
-    assertThat(PoundAddressFormat.toSessionContent(address)).isEqualTo(content);
+    assertThat(PoundAddressFormat.formatBackendAddress(address)).isEqualTo(content);
   }
 }

@@ -30,7 +30,7 @@ class ReceiveBufferTest {
 
   private ReceiveBuffer buffer = new ReceiveBuffer(false);
 
-  private List<Request> take(byte[] bytes) throws PoundCrashException {
+  private List<Request> appendAndParse(byte[] bytes) throws PoundCrashException {
     buffer.append(ByteBuffer.wrap(bytes));
     List<Request> requests = new ArrayList<>();
     for (Request r = buffer.next(); r != null; r = buffer.next()) {
@@ -39,7 +39,7 @@ class ReceiveBufferTest {
     return requests;
   }
 
-  private static byte[] with(byte[] frame, int at, int value) {
+  private static byte[] withByte(byte[] frame, int at, int value) {
     byte[] changed = frame.clone();
     changed[at] = (byte) value;
     return changed;
@@ -58,7 +58,7 @@ class ReceiveBufferTest {
   @ValueSource(booleans = {false, true})
   void parsesConsecutiveCompleteFrames(boolean moves) throws PoundCrashException {
     buffer = new ReceiveBuffer(moves);
-    List<Request> requests = take(join(WRITE, SYNC, WRITE));
+    List<Request> requests = appendAndParse(join(WRITE, SYNC, WRITE));
 
     assertThat(requests).extracting(Request::action).containsExactly(5, 1, 5);
     Request write = requests.get(0);
@@ -71,17 +71,17 @@ class ReceiveBufferTest {
 
   @Test
   void reassemblesSplitFrameWithCorrectShortLength() throws PoundCrashException {
-    assertThat(take(Arrays.copyOf(WRITE, 30))).isEmpty();
+    assertThat(appendAndParse(Arrays.copyOf(WRITE, 30))).isEmpty();
 
-    assertThat(take(Arrays.copyOfRange(WRITE, 30, WRITE.length))).hasSize(1);
+    assertThat(appendAndParse(Arrays.copyOfRange(WRITE, 30, WRITE.length))).hasSize(1);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {5, 6, 20, 30, 42})
   void crashesOnPartialFrameWithLengthFive(int at) {
-    byte[] frame = with(WRITE, 3, 5);
+    byte[] frame = withByte(WRITE, 3, 5);
 
-    assertThatThrownBy(() -> take(Arrays.copyOf(frame, at)))
+    assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(frame, at)))
         .isInstanceOf(PoundCrashException.class)
         .hasMessageContaining("only " + at + " ");
   }
@@ -89,34 +89,39 @@ class ReceiveBufferTest {
   @ParameterizedTest
   @ValueSource(ints = {0x80, 0xab, 0xff})
   void crashesOnPartialFrameWithHighBitInLength(int low) {
-    assertThatThrownBy(() -> take(Arrays.copyOf(with(WRITE, 3, low), 30)))
+    assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(withByte(WRITE, 3, low), 30)))
         .isInstanceOf(PoundCrashException.class);
-    assertThatThrownBy(() -> new ReceiveBufferTest().take(Arrays.copyOf(with(WRITE, 4, low), 30)))
+    assertThatThrownBy(
+            () ->
+                new ReceiveBufferTest().appendAndParse(Arrays.copyOf(withByte(WRITE, 4, low), 30)))
         .isInstanceOf(PoundCrashException.class);
   }
 
   @Test
   void acceptsCompleteFrameWithUnderstatedLength() throws PoundCrashException {
-    assertThat(take(with(WRITE, 3, 0))).hasSize(1);
-    assertThat(take(with(WRITE, 3, 5))).hasSize(1);
-    assertThat(take(with(WRITE, 3, 0xff))).hasSize(1);
+    assertThat(appendAndParse(withByte(WRITE, 3, 0))).hasSize(1);
+    assertThat(appendAndParse(withByte(WRITE, 3, 5))).hasSize(1);
+    assertThat(appendAndParse(withByte(WRITE, 3, 0xff))).hasSize(1);
   }
 
   @Test
   void overstatedLengthWaitsForMoreBytes() throws PoundCrashException {
-    assertThat(take(with(WRITE, 3, 50))).isEmpty();
-    assertThat(take(SYNC)).extracting(Request::action).containsExactly(5, 1);
+    assertThat(appendAndParse(withByte(WRITE, 3, 50))).isEmpty();
+    assertThat(appendAndParse(SYNC)).extracting(Request::action).containsExactly(5, 1);
   }
 
   @Test
   void plainTextInputWaitsForMoreBytes() throws PoundCrashException {
-    assertThat(take("GET / HTTP/1.1\r\n\r\n".getBytes(java.nio.charset.StandardCharsets.US_ASCII)))
+    assertThat(
+            appendAndParse(
+                "GET / HTTP/1.1\r\n\r\n".getBytes(java.nio.charset.StandardCharsets.US_ASCII)))
         .isEmpty();
   }
 
   @Test
   void crashesOnTruncatedHeader() {
-    assertThatThrownBy(() -> take(Arrays.copyOf(WRITE, 3))).isInstanceOf(PoundCrashException.class);
+    assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(WRITE, 3)))
+        .isInstanceOf(PoundCrashException.class);
   }
 
   @Test
@@ -125,16 +130,17 @@ class ReceiveBufferTest {
     byte[] noContent =
         join(Arrays.copyOf(WRITE, 25), new byte[1], Arrays.copyOfRange(WRITE, 35, 43));
 
-    assertThat(take(with(noKey, 3, noKey.length)).get(0).key()).isNull();
-    assertThat(take(with(noContent, 3, noContent.length)).get(0).hasContent()).isFalse();
+    assertThat(appendAndParse(withByte(noKey, 3, noKey.length)).get(0).key()).isNull();
+    assertThat(appendAndParse(withByte(noContent, 3, noContent.length)).get(0).hasContent())
+        .isFalse();
   }
 
   @Test
   void clearDiscardsPartialFrame() throws PoundCrashException {
-    take(Arrays.copyOf(WRITE, 30));
+    appendAndParse(Arrays.copyOf(WRITE, 30));
     buffer.clear();
 
-    assertThat(take(WRITE)).hasSize(1);
+    assertThat(appendAndParse(WRITE)).hasSize(1);
   }
 
   @Test
@@ -148,7 +154,8 @@ class ReceiveBufferTest {
       // A split within the first four bytes of a frame would crash Pound, so each piece is rounded
       // down to complete 43-byte frames.
       taken +=
-          take(Arrays.copyOfRange(many, at, Math.min(many.length, at + 32_000 / 43 * 43))).size();
+          appendAndParse(Arrays.copyOfRange(many, at, Math.min(many.length, at + 32_000 / 43 * 43)))
+              .size();
       at -= 32_000 % 43;
     }
     assertThat(taken).isEqualTo(5_000);

@@ -58,7 +58,7 @@ public final class AtomixLog implements ReplicatedLog {
   private final PartitionFilter partitionFilter;
   private final LogSyncer.@Nullable Disk disk;
   private final AtomicBoolean startCalled = new AtomicBoolean();
-  private volatile @Nullable LocalRaftMember started;
+  private volatile @Nullable LocalRaftMember localMember;
   private volatile byte[] statusMessage = new byte[0];
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   private volatile @Nullable Questions requestHandler;
@@ -103,9 +103,9 @@ public final class AtomixLog implements ReplicatedLog {
     }
     LocalRaftMember member =
         new RaftMemberFactory(config, tuning, partitionFilter, disk).open(machine, listener);
-    member.peers.publish(statusMessage);
+    member.peers.setOwnStatusMessage(statusMessage);
     member.setSuccessorRanking(successorRanking);
-    started = member;
+    localMember = member;
     Questions registeredHandler = requestHandler;
     if (registeredHandler != null) {
       member.directRequests.registerHandler(registeredHandler);
@@ -133,16 +133,16 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public CompletableFuture<Committed> propose(byte[] entry) {
     if (entry.length > maxEntryBytes()) {
-      LocalRaftMember runningMember = started;
+      LocalRaftMember runningMember = localMember;
       if (runningMember != null) {
         runningMember.counters.tooLarge.increment();
       }
       throw new IllegalArgumentException(
           "the log entry has " + entry.length + " bytes, but the limit is " + maxEntryBytes());
     }
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     return member
         .proposals
@@ -152,16 +152,16 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Long> barrier() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
     // paper.
     return member
         .proposals
-        .submit(PendingOperation.barrier(tuning.proposalTimeout()))
+        .submit(PendingOperation.readBarrier(tuning.proposalTimeout()))
         .thenCompose(
             done ->
                 member
@@ -188,9 +188,9 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Void> snapshot() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     return member.raftServer.takeSnapshot(
         () -> {
@@ -201,9 +201,9 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public CompletableFuture<Void> transfer(String successor) {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     if (!member.isMember(successor)) {
       return CompletableFuture.failedFuture(
@@ -214,14 +214,15 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public boolean wasElectedAfterTimeout() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member != null && !member.raftServer.wasTakeoverRequested();
   }
 
   @Override
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
     return changeMembership(
-        () -> new MemberListChange.Put(name, address), LocalRaftMember::changeWithoutForce);
+        () -> new MemberListChange.Put(name, address),
+        LocalRaftMember::changeMembershipWithoutForce);
   }
 
   @Override
@@ -234,9 +235,9 @@ public final class AtomixLog implements ReplicatedLog {
   private CompletableFuture<Void> changeMembership(
       Supplier<MemberListChange> change,
       BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     try {
       byte[] checked = change.get().encode();
@@ -248,39 +249,39 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public LogCursor read() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return new AtomixLogCursor(
         member == null || member.isStopped() ? null : member.raftServer, tuning.proposalTimeout());
   }
 
   @Override
   public @Nullable String outside() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null || member.isStopped() ? null : member.nonMemberReason();
   }
 
   @Override
   public @Nullable String failure(String other) {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null || member.isStopped() ? null : member.connectionFailure(other);
   }
 
   @Override
   public @Nullable Duration sinceLastContact(String other) {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     RaftPeer peer = member == null ? null : member.peers.peer(other);
     return peer == null ? null : peer.sinceLastResponse();
   }
 
   @Override
   public LogStatus status() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null ? NOT_STARTED : member.status();
   }
 
   @Override
   public Duration stalled() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null || member.isStopped()
         ? Duration.ZERO
         : member.raftServer.timeSinceLastProgress();
@@ -288,17 +289,17 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public List<LogMember> members() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member != null) {
       return member.members();
     }
     return config.members().entrySet().stream()
-        .map(each -> configuredVoter(each.getKey(), each.getValue()))
+        .map(each -> describeConfiguredMember(each.getKey(), each.getValue()))
         .toList();
   }
 
   /** Describes a member from the configuration alone, before any contact with it. */
-  private LogMember configuredVoter(String name, LogConfig.MemberAddress address) {
+  private LogMember describeConfiguredMember(String name, LogConfig.MemberAddress address) {
     boolean self = name.equals(config.member());
     return new LogMember(
         name,
@@ -318,13 +319,13 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public Map<String, Long> counters() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null ? Map.of() : member.counters();
   }
 
   @Override
   public List<LogWarning> warnings() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     return member == null ? List.of() : member.warnings();
   }
 
@@ -338,38 +339,38 @@ public final class AtomixLog implements ReplicatedLog {
               + MAX_NOTICE_BYTES);
     }
     statusMessage = newStatusMessage.clone();
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member != null) {
-      member.peers.publish(newStatusMessage);
+      member.peers.setOwnStatusMessage(newStatusMessage);
     }
   }
 
   @Override
   public void preferHeirs(Comparator<LogMember> newRanking) {
     successorRanking = newRanking;
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member != null) {
       member.setSuccessorRanking(newRanking);
     }
   }
 
   @Override
-  public CompletableFuture<byte[]> ask(String other, byte[] question) {
-    LocalRaftMember member = started;
+  public CompletableFuture<byte[]> ask(String other, byte[] request) {
+    LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failNotRunning();
+      return notRunningFailure();
     }
     if (other.equals(config.member()) || !member.isMember(other)) {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(other + " is not one of the other members of this cluster"));
     }
-    return member.directRequests.sendRequest(other, question);
+    return member.directRequests.sendRequest(other, request);
   }
 
   @Override
   public void answer(Questions handler) {
     requestHandler = handler;
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member != null && !member.isStopped()) {
       member.directRequests.registerHandler(handler);
     }
@@ -377,7 +378,7 @@ public final class AtomixLog implements ReplicatedLog {
 
   @Override
   public void close() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member == null) {
       return;
     }
@@ -395,13 +396,13 @@ public final class AtomixLog implements ReplicatedLog {
    * demonstrations.
    */
   public void abort() {
-    LocalRaftMember member = started;
+    LocalRaftMember member = localMember;
     if (member != null) {
       member.abort("the Raft log was stopped without a clean shutdown");
     }
   }
 
-  private static <T> CompletableFuture<T> failNotRunning() {
+  private static <T> CompletableFuture<T> notRunningFailure() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
   }

@@ -48,7 +48,7 @@ final class ClusterBootstrap {
   private final EmbeddedRaftServer raftServer;
   private final ScheduledExecutorService thread;
   private final Map<String, ClusterInfo> responses = new HashMap<>();
-  private volatile boolean admitted;
+  private volatile boolean joined;
   private volatile @Nullable String waitReason;
 
   ClusterBootstrap(
@@ -73,7 +73,7 @@ final class ClusterBootstrap {
         SUBJECT,
         (from, bytes) -> raftServer.joinState().clusterInfo().thenApply(ClusterInfo::encode));
     if (raftServer.joinState().hasJoined()) {
-      admitted = true;
+      joined = true;
     } else if (config.members().size() == 1) {
       completeJoin(null, LastEntry.EMPTY, 0);
     } else {
@@ -90,19 +90,19 @@ final class ClusterBootstrap {
    * responded.
    */
   @Nullable String waitReason() {
-    return admitted ? null : waitReason;
+    return joined ? null : waitReason;
   }
 
   /** Returns whether this member has formed or joined its cluster. */
   boolean hasJoined() {
-    return admitted;
+    return joined;
   }
 
   private void pollMembers() {
-    if (admitted || thread.isShutdown()) {
+    if (joined || thread.isShutdown()) {
       return;
     }
-    List<String> others = otherMembers(membership.roster().members().keySet());
+    List<String> others = otherMembers(membership.memberList().members().keySet());
     responses.keySet().retainAll(others);
     for (String other : others) {
       var unused =
@@ -126,7 +126,7 @@ final class ClusterBootstrap {
   }
 
   private void onResponse(String other, byte @Nullable [] bytes) {
-    if (admitted) {
+    if (joined) {
       return;
     }
     try {
@@ -150,15 +150,15 @@ final class ClusterBootstrap {
             .max(Comparator.comparing((ClusterInfo one) -> one.configuration().index()))
             .orElse(null);
     if (newestInfo != null) {
-      join(newestInfo);
+      joinExistingCluster(newestInfo);
     } else if (responses.size() + 1 > config.members().size() / 2) {
       log.info("{} is forming a new cluster with {}.", config.member(), responses.keySet());
       completeJoin(null, LastEntry.EMPTY, 0);
     }
   }
 
-  private void join(ClusterInfo newestInfo) {
-    membership.adopt(newestInfo.roster());
+  private void joinExistingCluster(ClusterInfo newestInfo) {
+    membership.replaceIfNewer(newestInfo.memberList());
     String self = config.member();
     if (!newestInfo.configuration().types().containsKey(self)) {
       waitReason = self + " is not a member of this cluster yet";
@@ -198,7 +198,7 @@ final class ClusterBootstrap {
   }
 
   private void completeJoin(@Nullable ClusterInfo clusterInfo, LastEntry catchUpTarget, long term) {
-    admitted = true;
+    joined = true;
     waitReason = null;
     raftServer
         .joinState()

@@ -84,7 +84,7 @@ final class ClusterStatus {
     RaftView view = raftServer.view();
     List<String> voters = raftServer.voters();
     Map<String, LogConfig.MemberAddress> known =
-        membership.includesLocalMember() ? membership.roster().members() : config.members();
+        membership.includesLocalMember() ? membership.memberList().members() : config.members();
     List<LogMember> members = new ArrayList<>();
     // A member that has not joined yet has no Raft configuration, so it reports every known member
     // as a voter.

@@ -82,9 +82,9 @@ final class EmbeddedRaftServer {
   private final ElectionEligibility eligibility;
   private final Reconfiguration reconfiguration;
   private final MemberChangeValidator changeValidator;
-  private final Consumer<RaftView> onView;
+  private final Consumer<RaftView> onViewChanged;
   private final String name;
-  private final RaftStateReader server;
+  private final RaftStateReader stateReader;
   private final PeriodicRaftTasks periodicTasks;
   private volatile RaftView view = RaftView.NONE;
   private volatile boolean started;
@@ -103,7 +103,7 @@ final class EmbeddedRaftServer {
    * @param lastContact records the last Raft contact with each member
    * @param isReachable whether a member responds to probes, which bypass the Raft log
    * @param submitOperation proposes an operation from this member
-   * @param onView called on the Raft thread when the role, leader or term changes
+   * @param onViewChanged called on the Raft thread when the role, leader or term changes
    */
   record Dependencies(
       Transport transport,
@@ -115,7 +115,7 @@ final class EmbeddedRaftServer {
       GuardedLogWriter.Guards guards,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
-      Consumer<RaftView> onView) {}
+      Consumer<RaftView> onViewChanged) {}
 
   /**
    * Opens the log files without contacting any other member.
@@ -126,7 +126,7 @@ final class EmbeddedRaftServer {
     LogFiles files = new LogFiles(config);
     name = config.member();
     Membership membership = dependencies.membership();
-    onView = dependencies.onView();
+    onViewChanged = dependencies.onViewChanged();
     ledgers = dependencies.ledgers();
     guards = dependencies.guards();
     LostLogGuard lostLog = new LostLogGuard(config);
@@ -170,7 +170,7 @@ final class EmbeddedRaftServer {
             () -> !membership.includesLocalMember(),
             commitNotifier,
             dependencies.lastContact());
-    protocol.attach(eligibility);
+    protocol.setEligibility(eligibility);
     context.setCommitListener(commitNotifier::onCommit);
     joinState =
         new JoinState(
@@ -188,7 +188,7 @@ final class EmbeddedRaftServer {
     snapshots =
         new SnapshotTaker(
             context, dependencies.type().replica(), files, tuning.compactBytes(), guards.halt());
-    server =
+    stateReader =
         new RaftStateReader(
             context, () -> started && !joinState.hasJoined(), snapshots::lastOwnSnapshotIndex);
     LeakedReaderCloser readers = new LeakedReaderCloser(context);
@@ -208,16 +208,18 @@ final class EmbeddedRaftServer {
             () ->
                 dependencies
                     .lastContact()
-                    .hadQuorumContactWithin(server.voters(), name, config.electionTimeout()),
+                    .hadQuorumContactWithin(stateReader.voters(), name, config.electionTimeout()),
             System.nanoTime());
     periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
-            .add("check the commit index", commits::tick)
+            .add("check the commit index", commits::advanceCommitIndex)
             .add("update the cluster view", this::refreshView)
-            .add("check that a leader exists", liveness::tick)
-            .add("check the leader's quorum", () -> quorum.tick(System.nanoTime()))
-            .add("update the log readers", readers::tick)
-            .add("advance the leader's log reader", () -> LeaderLogReader.advance(context))
+            .add("check that a leader exists", liveness::recoverFromStalls)
+            .add("check the leader's quorum", () -> quorum.stepDownIfQuorumLost(System.nanoTime()))
+            .add("update the log readers", readers::closeReplacedReaders)
+            .add(
+                "advance the leader's log reader",
+                () -> LeaderLogReader.advanceTowardsLogEnd(context))
             .add("take snapshots", snapshots::tick)
             .add("apply membership changes", reconfiguration::tick)
             .add("record acknowledged entries", this::recordAcknowledgedIndex);
@@ -297,10 +299,10 @@ final class EmbeddedRaftServer {
 
   private void refreshView() {
     lastProgressNanos = System.nanoTime();
-    RaftView now = server.readView();
+    RaftView now = stateReader.readView();
     if (!now.equals(view)) {
       view = now;
-      onView.accept(now);
+      onViewChanged.accept(now);
     }
   }
 
@@ -324,13 +326,13 @@ final class EmbeddedRaftServer {
    * Returns the log index up to which the local state machine is up to date, see {@link
    * RaftStateReader#appliedIndex}.
    */
-  long appliedIndex(long tableIndex) {
-    return server.appliedIndex(tableIndex);
+  long appliedIndex(long stateMachineIndex) {
+    return stateReader.appliedIndex(stateMachineIndex);
   }
 
   /** Returns the names of the voting members. */
   List<String> voters() {
-    return server.voters();
+    return stateReader.voters();
   }
 
   /**
@@ -373,7 +375,7 @@ final class EmbeddedRaftServer {
                     .runStep("the periodic tasks", this::stopPeriodicTasks)
                     .runStep("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
         timeout);
-    shutdown.runStep("the cluster view", () -> onView.accept(view)).finish();
+    shutdown.runStep("the cluster view", () -> onViewChanged.accept(view)).finish();
   }
 
   /** Closes the files immediately, without an orderly transition to the inactive Raft role. */

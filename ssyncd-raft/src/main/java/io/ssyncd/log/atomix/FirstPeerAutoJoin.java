@@ -63,17 +63,18 @@ final class FirstPeerAutoJoin implements JoinService {
   public CompletableFuture<byte[]> handleJoinRequest(
       String name, InetSocketAddress localAddress, byte[] request) {
     return CompletableFuture.completedFuture(
-        respondTo(Introduction.decode(request), localAddress.getAddress()).encode());
+        decideJoinResponse(Introduction.decode(request), localAddress.getAddress()).encode());
   }
 
-  private synchronized Introduced respondTo(Introduction joinRequest, InetAddress localAddress) {
+  private synchronized Introduced decideJoinResponse(
+      Introduction joinRequest, InetAddress localAddress) {
     if (!ADDRESS.matcher(joinRequest.address().host()).matches()
         || isWildcardAddress(joinRequest.address())) {
       // Reject host names, which every member would have to resolve, and wildcard addresses, at
       // which each member would reach itself.
       throw new IllegalArgumentException("the join request does not contain a usable address");
     }
-    SortedMap<String, MemberAddress> members = membership.roster().members();
+    SortedMap<String, MemberAddress> members = membership.memberList().members();
     String requestedName = NAME.matcher(joinRequest.name()).matches() ? joinRequest.name() : "node";
     if (joinRequest.cluster().isPresent()
         && !joinRequest.cluster().get().equals(config.cluster())) {
@@ -102,7 +103,7 @@ final class FirstPeerAutoJoin implements JoinService {
     if (joinRequest.cluster().isPresent()
         || members.size() > 1
         || !membership.includesLocalMember()
-        || isAutoJoinUsed()) {
+        || hasAlreadyAddedFirstPeer()) {
       String assignedName =
           joinRequest.cluster().isPresent()
               ? requestedName
@@ -128,7 +129,7 @@ final class FirstPeerAutoJoin implements JoinService {
         Introduced.Code.LATER, assignedName, assignedName + " is being added to the cluster");
   }
 
-  private boolean isAutoJoinUsed() {
+  private boolean hasAlreadyAddedFirstPeer() {
     return firstPeerFile.read() != null;
   }
 
@@ -165,7 +166,7 @@ final class FirstPeerAutoJoin implements JoinService {
    * other members can connect to it.
    */
   private CompletableFuture<Void> replaceWildcardAddress(InetAddress localAddress) {
-    MemberAddress ownAddress = membership.roster().members().get(config.member());
+    MemberAddress ownAddress = membership.memberList().members().get(config.member());
     if (ownAddress == null || !isWildcardAddress(ownAddress)) {
       return CompletableFuture.completedFuture(null);
     }
@@ -204,6 +205,6 @@ final class FirstPeerAutoJoin implements JoinService {
   }
 
   private Introduced buildResponse(Introduced.Code code, String name, String text) {
-    return new Introduced(code, config.cluster(), name, membership.roster().members(), text);
+    return new Introduced(code, config.cluster(), name, membership.memberList().members(), text);
   }
 }

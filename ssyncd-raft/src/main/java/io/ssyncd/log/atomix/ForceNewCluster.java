@@ -41,13 +41,13 @@ final class ForceNewCluster {
    * @param lastLogIndex the last index of the log
    * @throws LogRefusedException if the files cannot be read or written
    */
-  static void apply(LogConfig config, long lastLogIndex) throws LogRefusedException {
+  static void rewriteMembership(LogConfig config, long lastLogIndex) throws LogRefusedException {
     try {
       ChecksummedFile members =
           new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
       byte[] storedRoster = members.read();
       MemberList before =
-          storedRoster == null ? MemberList.of(config) : MemberList.decode(storedRoster);
+          storedRoster == null ? MemberList.fromConfig(config) : MemberList.decode(storedRoster);
       ChecksummedFile copy = ConfigurationFile.backupFile(config.directory());
       byte[] storedConfiguration = copy.read();
       if (storedConfiguration == null) {

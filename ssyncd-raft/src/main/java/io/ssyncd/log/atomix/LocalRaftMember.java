@@ -121,13 +121,13 @@ final class LocalRaftMember {
     syncThread = newSingleThreadScheduler("ssyncd-sync-" + config.member());
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
     listenerNotifier = new LogListenerNotifier(listener, listenerThread);
-    leaderChangeLogger = new LeaderChangeLogger(config.member(), this::isInContact);
+    leaderChangeLogger = new LeaderChangeLogger(config.member(), this::hasRecentLeaderContact);
     applied = new AppliedIndex(proposalThread);
     membership = new Membership(config);
     peers = new RaftPeerProber(config, transport, probeThread);
     directRequests = new DirectMemberRequests(transport);
     membership.addChangeListener(this::onMembersChanged);
-    onMembersChanged(membership.roster());
+    onMembersChanged(membership.memberList());
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
     StateMachineServiceType type =
         new StateMachineServiceType(new StateMachineAdapter(machine, applied, membership, halt));
@@ -198,7 +198,7 @@ final class LocalRaftMember {
     clusterBootstrap.start();
     if (config.pairing().isPresent()) {
       transport.enableJoinRequests(
-          new FirstPeerAutoJoin(config, membership, this::changeWithoutForce));
+          new FirstPeerAutoJoin(config, membership, this::changeMembershipWithoutForce));
     }
     log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
   }
@@ -209,11 +209,11 @@ final class LocalRaftMember {
   CompletableFuture<Void> changeMembership(MemberListChange change, boolean force) {
     String nonMemberReason = nonMemberReason();
     return nonMemberReason == null
-        ? changeClient.request(change, force)
+        ? changeClient.requestChange(change, force)
         : CompletableFuture.failedFuture(new LogUnavailableException(nonMemberReason));
   }
 
-  CompletableFuture<Void> changeWithoutForce(MemberListChange change) {
+  CompletableFuture<Void> changeMembershipWithoutForce(MemberListChange change) {
     return changeMembership(change, /* force= */ false);
   }
 
@@ -231,7 +231,7 @@ final class LocalRaftMember {
 
   /** Returns whether the local copy of the member list contains the name. */
   boolean isMember(String name) {
-    return membership.roster().contains(name);
+    return membership.memberList().contains(name);
   }
 
   /**
@@ -241,7 +241,7 @@ final class LocalRaftMember {
   @Nullable String connectionFailure(String member) {
     String failure = transport.connectionFailure(member);
     RaftPeer peer = peers.peer(member);
-    LogConfig.MemberAddress address = membership.roster().members().get(member);
+    LogConfig.MemberAddress address = membership.memberList().members().get(member);
     if (peer == null || address == null || !peer.isOutboundBlocked()) {
       return failure;
     }
@@ -291,7 +291,7 @@ final class LocalRaftMember {
   private void onViewChanged(RaftView view) {
     lastView = view;
     proposals.onLeaderChanged();
-    leaderChangeLogger.update(view);
+    leaderChangeLogger.logIfLeaderChanged(view);
     listenerNotifier.onViewChanged(view);
   }
 
@@ -300,7 +300,7 @@ final class LocalRaftMember {
    * itself, with a quorum. Within that time, followers reject pre-votes, so no election can be
    * caused by a timeout.
    */
-  private boolean isInContact(String leader) {
+  private boolean hasRecentLeaderContact(String leader) {
     Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());
     return leader.equals(config.member())
         ? lastContact.hadQuorumContactWithin(raftServer.voters(), leader, config.electionTimeout())

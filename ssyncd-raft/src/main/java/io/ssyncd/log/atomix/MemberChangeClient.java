@@ -58,7 +58,7 @@ final class MemberChangeClient {
    * Requests a membership change, and completes when it is committed. See {@link
    * io.ssyncd.log.ReplicatedLog#addMember} for the failures.
    */
-  CompletableFuture<Void> request(MemberListChange change, boolean force) {
+  CompletableFuture<Void> requestChange(MemberListChange change, boolean force) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     PendingChange pending =
         new PendingChange(

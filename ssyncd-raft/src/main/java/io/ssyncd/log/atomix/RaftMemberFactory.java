@@ -57,7 +57,7 @@ final class RaftMemberFactory {
    *     prevents the start
    */
   LocalRaftMember open(StateMachine machine, LogListener listener) throws LogRefusedException {
-    requireUnsafe();
+    requireSunMiscUnsafeAccess();
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes());
@@ -66,7 +66,7 @@ final class RaftMemberFactory {
     try {
       long last = files.verifyAndRecover(ledgers);
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
-        ForceNewCluster.apply(config, last);
+        ForceNewCluster.rewriteMembership(config, last);
       }
       return open(ledgers, new LogEnd(ledgers.acks().term(), last), machine, listener);
     } catch (LogRefusedException | RuntimeException e) {
@@ -79,7 +79,7 @@ final class RaftMemberFactory {
    * Fails early if the JVM denies access to sun.misc.Unsafe, as Java 24 and later can. Kryo 4 needs
    * that class to access fields.
    */
-  private static void requireUnsafe() throws LogRefusedException {
+  private static void requireSunMiscUnsafeAccess() throws LogRefusedException {
     try {
       var unused = new Kryo().register(LogicalTimestamp.class);
     } catch (IllegalArgumentException e) {
@@ -93,7 +93,7 @@ final class RaftMemberFactory {
   private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
     try {
       FreeSpace.Measurement measurement = space.measure();
-      if (measurement.state() == FreeSpace.State.GONE) {
+      if (measurement.state() == FreeSpace.State.BELOW_MINIMUM) {
         throw new LogRefusedException(
             "Cannot start because "
                 + space.describe(measurement.bytes())

@@ -35,7 +35,7 @@ public final class DiskErrors {
   private DiskErrors() {}
 
   /** Returns whether the exception or one of its causes is a disk error. */
-  public static boolean isCauseOf(@Nullable Throwable failure) {
+  public static boolean isCausedByDiskError(@Nullable Throwable failure) {
     return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
         .limit(MAX_CAUSES)
         .anyMatch(DiskErrors::isDiskError);
@@ -70,7 +70,7 @@ public final class DiskErrors {
       file.getFileSystem().provider().checkAccess(file, modes);
       return true;
     } catch (IOException e) {
-      if (isCauseOf(e)) {
+      if (isCausedByDiskError(e)) {
         throw e;
       }
       return false;

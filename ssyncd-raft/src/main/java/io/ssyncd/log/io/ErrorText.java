@@ -12,20 +12,20 @@ public final class ErrorText {
   private ErrorText() {}
 
   /** Describes the exception as a clause that can follow a colon in an error message. */
-  public static String of(Throwable error) {
+  public static String describe(Throwable error) {
     String message = error.getMessage();
     Throwable cause = error.getCause();
     if (cause != null && (message == null || message.equals(cause.toString()))) {
-      return of(cause);
+      return describe(cause);
     }
     if (error instanceof FileSystemException file && file.getReason() == null) {
-      return message + ": " + reason(file);
+      return message + ": " + describeFileSystemError(file);
     }
     return message == null ? "no reason was given" : message;
   }
 
   /** Returns a reason for the file system exceptions whose JDK message contains only the path. */
-  private static String reason(FileSystemException error) {
+  private static String describeFileSystemError(FileSystemException error) {
     if (error instanceof NoSuchFileException) {
       return "no such file or directory";
     } else if (error instanceof AccessDeniedException) {

@@ -62,7 +62,7 @@ public final class ChildProcess implements AutoCloseable {
    * Returns whether the timeout of {@link #killAfter} has expired. The result becomes true before
    * the program is killed.
    */
-  public boolean timedOut() {
+  public boolean hasTimedOut() {
     return watchdog.isCompletedExceptionally();
   }
 

@@ -31,7 +31,7 @@ public final class ProcessLauncher {
   }
 
   /** Sets one environment variable, replacing an inherited value. */
-  public ProcessLauncher variable(String name, String value) {
+  public ProcessLauncher withEnvironmentVariable(String name, String value) {
     builder.environment().put(name, value);
     return this;
   }
@@ -47,7 +47,7 @@ public final class ProcessLauncher {
 
   /** Runs the program in the C locale, so that callers can parse its untranslated messages. */
   public ProcessLauncher inCLocale() {
-    return variable("LC_ALL", "C");
+    return withEnvironmentVariable("LC_ALL", "C");
   }
 
   /** Connects standard input to {@code /dev/null}. */
@@ -82,7 +82,7 @@ public final class ProcessLauncher {
 
   /**
    * Makes {@link ChildProcess#kill} also kill every process that the program starts. This changes
-   * the environment as {@link ProcessTracker#mark} describes.
+   * the environment as {@link ProcessTracker#addMarkerTo} describes.
    */
   public ProcessLauncher trackDescendants() {
     trackDescendants = true;
@@ -98,7 +98,7 @@ public final class ProcessLauncher {
       return new ChildProcess(builder.start(), null);
     }
     ProcessTracker tracker = new ProcessTracker();
-    tracker.mark(builder.environment());
+    tracker.addMarkerTo(builder.environment());
     return new ChildProcess(builder.start(), tracker);
   }
 }

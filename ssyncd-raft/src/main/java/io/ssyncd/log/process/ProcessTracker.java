@@ -34,7 +34,7 @@ public final class ProcessTracker {
    * about to start. Also removes the variables of sd_notify(3), because systemd accepts
    * notifications from the daemon only and logs a warning for all others.
    */
-  public void mark(Map<String, String> environment) {
+  public void addMarkerTo(Map<String, String> environment) {
     environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
     environment.put(MARKER_VARIABLE, runId);
   }
@@ -95,7 +95,8 @@ public final class ProcessTracker {
    */
   private static boolean isInExecve(Path process) {
     return Files.exists(process.resolve("exe"))
-        && (environmentEnd(process) == 0 || !readOrEmpty(process.resolve("environ")).isEmpty());
+        && (readEnvironmentEndAddress(process) == 0
+            || !readOrEmpty(process.resolve("environ")).isEmpty());
   }
 
   /**
@@ -103,7 +104,7 @@ public final class ProcessTracker {
    * if it is unreadable. Parsing starts after field 2, because that field holds the program name,
    * which may contain spaces.
    */
-  private static long environmentEnd(Path process) {
+  private static long readEnvironmentEndAddress(Path process) {
     String stat = readOrEmpty(process.resolve("stat"));
     String[] fromThird = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
     return fromThird.length > 48 ? Long.parseUnsignedLong(fromThird[48]) : -1;

@@ -63,7 +63,7 @@ final class Keytool {
         new ProcessLauncher(command)
             .mergeErrorsIntoOutput()
             .outputTo(outputFile)
-            .variable(PASSWORD_ENV_VARIABLE, password)
+            .withEnvironmentVariable(PASSWORD_ENV_VARIABLE, password)
             .editEnvironment(environment -> environment.remove("JDK_JAVA_OPTIONS"))
             .start()) {
       child.process().getOutputStream().close();

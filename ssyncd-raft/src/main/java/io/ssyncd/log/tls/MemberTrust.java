@@ -58,7 +58,7 @@ final class MemberTrust extends X509ExtendedTrustManager {
     void run() throws CertificateException;
   }
 
-  private void check(X509Certificate[] chain, Check pkixCheck) throws CertificateException {
+  private void validateChain(X509Certificate[] chain, Check pkixCheck) throws CertificateException {
     try {
       pkixCheck.run();
     } catch (CertificateException e) {
@@ -96,36 +96,36 @@ final class MemberTrust extends X509ExtendedTrustManager {
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type) throws CertificateException {
-    check(chain, () -> pkix.checkClientTrusted(chain, type));
+    validateChain(chain, () -> pkix.checkClientTrusted(chain, type));
   }
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
       throws CertificateException {
-    check(chain, () -> pkix.checkClientTrusted(chain, type, socket));
+    validateChain(chain, () -> pkix.checkClientTrusted(chain, type, socket));
   }
 
   @Override
   public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
-    check(chain, () -> pkix.checkClientTrusted(chain, type, engine));
+    validateChain(chain, () -> pkix.checkClientTrusted(chain, type, engine));
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
-    check(chain, () -> pkix.checkServerTrusted(chain, type));
+    validateChain(chain, () -> pkix.checkServerTrusted(chain, type));
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
       throws CertificateException {
-    check(chain, () -> pkix.checkServerTrusted(chain, type, socket));
+    validateChain(chain, () -> pkix.checkServerTrusted(chain, type, socket));
   }
 
   @Override
   public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
       throws CertificateException {
-    check(chain, () -> pkix.checkServerTrusted(chain, type, engine));
+    validateChain(chain, () -> pkix.checkServerTrusted(chain, type, engine));
   }
 
   @Override

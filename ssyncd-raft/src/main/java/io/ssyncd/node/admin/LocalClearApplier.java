@@ -67,7 +67,7 @@ public final class LocalClearApplier implements TableListener {
    * Requests a read barrier, with retries, to find the last log index that predates this startup.
    * Call after the log is open.
    */
-  public void begin() {
+  public void requestStartupBarrier() {
     CompletableFuture<Long> barrier;
     try {
       barrier = raft.barrier();
@@ -83,7 +83,7 @@ public final class LocalClearApplier implements TableListener {
                   if (error == null) {
                     startupBarrierIndex = index;
                   } else {
-                    loop.execute(() -> loop.schedule(RETRY, this::begin));
+                    loop.execute(() -> loop.schedule(RETRY, this::requestStartupBarrier));
                   }
                 });
   }

@@ -36,7 +36,7 @@ public final class OperatorCommands {
    * Validates an operator's command and commits it to the Raft log; see {@link SyncNode#execute}.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return farms.check(operation).thenCompose(checked -> commands.execute(operation));
+    return farms.validate(operation).thenCompose(checked -> commands.execute(operation));
   }
 
   /**

@@ -76,19 +76,19 @@ public final class OperatorWriteExecutor {
   }
 
   public CompletableFuture<WriteReport> write(WriteRequest request) {
-    WriteReportBuilder draft =
+    WriteReportBuilder reportBuilder =
         new WriteReportBuilder(request, config.name(), raft, table, freshness);
     return tasks
-        .submit(CancellableTask.of(() -> run(draft)))
+        .submit(CancellableTask.of(() -> run(reportBuilder)))
         .result()
         .exceptionallyCompose(
             error -> {
               if (error instanceof InterruptedException
                   || error instanceof RejectedExecutionException) {
                 boolean late = error instanceof InterruptedException;
-                draft.addError(
+                reportBuilder.addError(
                     late ? "the daemon is shutting down" : FailureCause.messageOf(error));
-                return CompletableFuture.completedFuture(draft.build(Result.UNAVAILABLE));
+                return CompletableFuture.completedFuture(reportBuilder.build(Result.UNAVAILABLE));
               }
               log.error("A write that an operator requested failed with an internal error.", error);
               return CompletableFuture.failedFuture(error);
@@ -100,35 +100,39 @@ public final class OperatorWriteExecutor {
     tasks.close(() -> {});
   }
 
-  private WriteReport run(WriteReportBuilder draft) throws InterruptedException {
-    List<LocalFeed> targets = selectTargets(draft);
+  private WriteReport run(WriteReportBuilder reportBuilder) throws InterruptedException {
+    List<LocalFeed> targets = selectTargets(reportBuilder);
     if (targets.isEmpty()) {
-      return draft.build(Result.REFUSED);
+      return reportBuilder.build(Result.REFUSED);
     }
     boolean known =
-        draft.request().lastKnown() ? draft.checkReplicaNotEmpty() : awaitReadBarrier(draft);
+        reportBuilder.request().lastKnown()
+            ? reportBuilder.checkReplicaNotEmpty()
+            : awaitReadBarrier(reportBuilder);
     if (!known) {
-      return draft.build(Result.UNAVAILABLE);
+      return reportBuilder.build(Result.UNAVAILABLE);
     }
-    Scope scope = draft.request().scope();
+    Scope scope = reportBuilder.request().scope();
     if (scope != null && !scope.kind().isProxy() && !hasReplicatedRecords(scope, targets)) {
-      draft.addError("the replicated state has no records of " + scope);
-      return draft.build(Result.REFUSED);
+      reportBuilder.addError("the replicated state has no records of " + scope);
+      return reportBuilder.build(Result.REFUSED);
     }
-    draft.captureLogPosition();
-    WriteOrder.Fence fence = fenceFor(draft.request());
+    reportBuilder.captureLogPosition();
+    WriteOrder.Fence fence = fenceFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
-      if (isBlockedByIngest(target, draft.request())) {
-        draft.addIngestConflict(target.feed());
+      if (isBlockedByIngest(target, reportBuilder.request())) {
+        reportBuilder.addIngestConflict(target.feed());
       } else {
-        wrote |= write(target, fence, draft);
+        wrote |= write(target, fence, reportBuilder);
       }
     }
-    if (wrote && draft.request().lastKnown() && coversFullPromotion(draft.request(), targets)) {
+    if (wrote
+        && reportBuilder.request().lastKnown()
+        && coversFullPromotion(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
-    return draft.finish(wrote);
+    return reportBuilder.finish(wrote);
   }
 
   /**
@@ -163,7 +167,7 @@ public final class OperatorWriteExecutor {
 
   private static boolean isBlockedByIngest(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
-        && local.sourceStatus().isIngesting()
+        && local.source().isIngesting()
         && !request.force()
         && !request.dryRun();
   }
@@ -172,15 +176,16 @@ public final class OperatorWriteExecutor {
    * Returns the farms and record kinds to write, in promotion order. Adds an error to the report if
    * there are none.
    */
-  private List<LocalFeed> selectTargets(WriteReportBuilder draft) {
-    WriteRequest request = draft.request();
+  private List<LocalFeed> selectTargets(WriteReportBuilder reportBuilder) {
+    WriteRequest request = reportBuilder.request();
     Scope scope = request.scope();
     if (config.witness()) {
-      draft.addError(config.name() + " is a witness and has no Pound or kernel tables to write to");
+      reportBuilder.addError(
+          config.name() + " is a witness and has no Pound or kernel tables to write to");
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
-      draft.addError(
+      reportBuilder.addError(
           scope.kind(), scope + " is not one of the record kinds that the command selected");
       return List.of();
     }
@@ -192,7 +197,7 @@ public final class OperatorWriteExecutor {
             .sorted(Comparator.comparingInt(local -> writeOrderIndex(order, local.feed().kind())))
             .toList();
     if (targets.isEmpty()) {
-      draft.addError(
+      reportBuilder.addError(
           scope != null
               ? "replication of " + scope + " is not started on this member"
               : "replication is not started on this member for any of the requested record kinds");
@@ -205,12 +210,12 @@ public final class OperatorWriteExecutor {
     return order.contains(kind) ? order.indexOf(kind) : order.size() + kind.ordinal();
   }
 
-  private boolean awaitReadBarrier(WriteReportBuilder draft) throws InterruptedException {
+  private boolean awaitReadBarrier(WriteReportBuilder reportBuilder) throws InterruptedException {
     try {
       proposer.awaitReadBarrier();
       return true;
     } catch (LogUnavailableException e) {
-      draft.addError(
+      reportBuilder.addError(
           e.getMessage()
               + " Use --last-known to write the local replica's records to Pound or the kernel"
               + " anyway.");
@@ -219,21 +224,22 @@ public final class OperatorWriteExecutor {
   }
 
   /** Writes one sink, or inspects it in a dry run, and returns whether that completed. */
-  private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteReportBuilder draft)
+  private boolean write(LocalFeed local, WriteOrder.Fence fence, WriteReportBuilder reportBuilder)
       throws InterruptedException {
-    WriteOrder order = WriteOrder.ofRequest(table, draft.request(), fence);
+    WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), fence);
     CancellableTask<List<ScopeReport>> write =
         local.writer().write(order, FeedWriter.Purpose.OPERATOR);
     try {
-      draft.add(write.result().get());
+      reportBuilder.add(write.result().get());
       return true;
     } catch (ExecutionException e) {
       String text = FailureCause.messageOf(FailureCause.unwrap(e));
       String feed = local.feed().toString();
-      draft.addError(local.feed().kind(), text.startsWith(feed) ? text : feed + ": " + text);
+      reportBuilder.addError(
+          local.feed().kind(), text.startsWith(feed) ? text : feed + ": " + text);
       return false;
     } catch (InterruptedException e) {
-      write.stop();
+      write.cancel();
       throw e;
     }
   }

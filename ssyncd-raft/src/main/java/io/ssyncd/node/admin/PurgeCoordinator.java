@@ -54,7 +54,7 @@ public final class PurgeCoordinator {
    * The number of padding entries that a purge appends beyond a log segment's nominal size, because
    * a segment can grow slightly larger than that size.
    */
-  private static final int SLACK_STEPS = 3;
+  private static final int EXTRA_PADDING_ENTRIES = 3;
 
   private final String self;
   private final ReplicatedLog raft;
@@ -101,8 +101,8 @@ public final class PurgeCoordinator {
       }
       // Commit the purge time first, because a purge that is repeated after a failure no longer
       // finds the records.
-      commitWatermarks(found);
-      long end = commit(found);
+      commitPurgeTimes(found);
+      long end = commitDeletionsAndPadding(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitCompaction(counts, end);
     } finally {
@@ -133,7 +133,7 @@ public final class PurgeCoordinator {
    * Commits the time of the purge, so that copies left in Pound or the kernel are not replicated
    * again, even after a restart.
    */
-  private void commitWatermarks(SortedMap<Scope, List<Mutation>> found)
+  private void commitPurgeTimes(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : found.keySet()) {
       DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
@@ -148,7 +148,7 @@ public final class PurgeCoordinator {
    * Commits the deletions, then pads the Raft log until a new segment starts. Returns the index of
    * the last entry.
    */
-  private long commit(SortedMap<Scope, List<Mutation>> found)
+  private long commitDeletionsAndPadding(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
     BatchBuilder step = new BatchBuilder();
     for (List<Mutation> deletes : found.values()) {
@@ -162,7 +162,7 @@ public final class PurgeCoordinator {
     if (!step.isEmpty()) {
       commitDeletes(step);
     }
-    long steps = raft.fileBytes() / PADDING_BYTES + SLACK_STEPS;
+    long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
       commitPadding(step);
     }
@@ -200,19 +200,20 @@ public final class PurgeCoordinator {
     long until = System.nanoTime() + COMPACTION_TIMEOUT.toNanos();
     while (true) {
       List<String> done = new ArrayList<>();
-      List<String> open = new ArrayList<>();
-      List<String> away = new ArrayList<>();
+      List<String> unfinished = new ArrayList<>();
+      List<String> unreachable = new ArrayList<>();
       for (ClusterMemberView.MemberInfo known : members.listMembers()) {
         String name = known.member().name();
         boolean own = name.equals(self);
         long purged =
             own
                 ? compactor.compactedIndex()
-                : known.notice() == null ? 0 : known.notice().purgedIndex();
-        (purged >= end ? done : own || known.member().reachable() ? open : away).add(name);
+                : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
+        (purged >= end ? done : own || known.member().reachable() ? unfinished : unreachable)
+            .add(name);
       }
-      if (open.isEmpty() || System.nanoTime() - until >= 0) {
-        return new PurgeReport(counts, end, done, open, away);
+      if (unfinished.isEmpty() || System.nanoTime() - until >= 0) {
+        return new PurgeReport(counts, end, done, unfinished, unreachable);
       }
       Thread.sleep(POLL_INTERVAL_MS);
     }

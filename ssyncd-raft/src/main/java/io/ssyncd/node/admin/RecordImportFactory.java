@@ -30,7 +30,7 @@ public final class RecordImportFactory {
    * Starts an import; the future fails unless this member is the leader. See {@code
    * SyncNode.beginImport}.
    */
-  public CompletableFuture<RecordImport> begin(String name) {
+  public CompletableFuture<RecordImport> beginImport(String name) {
     CompletableFuture<RecordImport> opened = new CompletableFuture<>();
     loop.execute(
         () -> {

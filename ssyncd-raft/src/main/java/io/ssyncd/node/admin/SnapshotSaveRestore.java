@@ -113,15 +113,15 @@ public final class SnapshotSaveRestore {
               + " (use --force to restore it anyway)");
     }
     for (Kind kind : Kind.values()) {
-      int most = limits.maxRecords(kind);
-      if (saved.count(kind) > most) {
+      int maxRecords = limits.maxRecords(kind);
+      if (saved.count(kind) > maxRecords) {
         throw new RestoreRefusedException(
             "the snapshot holds "
                 + saved.count(kind)
                 + " "
                 + kind.word()
                 + " records, but the limit on this member is "
-                + most);
+                + maxRecords);
       }
     }
   }
@@ -131,7 +131,7 @@ public final class SnapshotSaveRestore {
    *
    * @return whether an unfinished restore existed
    */
-  public boolean abandon() throws LogUnavailableException, InterruptedException {
+  public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
     RestoreUnderWay unfinished = table.restoring().orElse(null);
     if (unfinished == null) {
       return false;

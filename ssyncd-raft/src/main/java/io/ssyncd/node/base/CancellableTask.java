@@ -58,7 +58,7 @@ public final class CancellableTask<T> implements Runnable {
   }
 
   /** Cancels the task: interrupts it if it is running, and prevents it from starting otherwise. */
-  public synchronized void stop() {
+  public synchronized void cancel() {
     stopped = true;
     timeoutReason = null;
     if (runner != null && !uninterruptible) {
@@ -70,8 +70,8 @@ public final class CancellableTask<T> implements Runnable {
    * Cancels the task because it timed out, so that it fails with a {@link TimeoutException} with
    * the given reason.
    */
-  public synchronized void expire(String why) {
-    stop();
+  public synchronized void cancelWithTimeout(String why) {
+    cancel();
     timeoutReason = why;
   }
 

@@ -52,7 +52,7 @@ public final class DataDirectory implements AutoCloseable {
   private final FileChannel channel;
   private final FileLock lock;
   private final @Nullable Object lockKey;
-  private volatile @Nullable Warning goneWarning;
+  private volatile @Nullable Warning missingDirectoryWarning;
 
   private DataDirectory(Path directory, FileChannel channel, FileLock lock) {
     this.directory = directory;
@@ -188,25 +188,25 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #saveFreshness} found the directory removed or replaced,
-   * or null. The Raft log keeps writing to its open files in that case, but the data is lost at the
-   * next start.
+   * Returns a warning if the last {@link #saveUpToDatePosition} found the directory removed or
+   * replaced, or null. The Raft log keeps writing to its open files in that case, but the data is
+   * lost at the next start.
    */
   public @Nullable Warning warning() {
-    return goneWarning;
+    return missingDirectoryWarning;
   }
 
   private void checkStillExists() {
     if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
-      goneWarning = null;
-    } else if (goneWarning == null) {
+      missingDirectoryWarning = null;
+    } else if (missingDirectoryWarning == null) {
       Warning warning =
           WarningCatalogue.DATA_DIRECTORY_GONE.with(
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"
                   + " disk. Restart the daemon while a majority of the other members is in sync.");
-      goneWarning = warning;
+      missingDirectoryWarning = warning;
       log.error("{}", warning.text());
     }
   }
@@ -217,7 +217,7 @@ public final class DataDirectory implements AutoCloseable {
    * @param atMs the time in Unix milliseconds
    * @param index the applied log index at that time
    */
-  void saveFreshness(long atMs, long index) {
+  void saveUpToDatePosition(long atMs, long index) {
     checkStillExists();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");

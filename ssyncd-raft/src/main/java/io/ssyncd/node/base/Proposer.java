@@ -35,7 +35,7 @@ public final class Proposer implements AutoCloseable {
      *
      * @throws LogUnavailableException if some member cannot; the message names that member
      */
-    void admit(byte[] entry) throws LogUnavailableException;
+    void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException;
   }
 
   private static final String UNCONFIRMED_PREFIX =
@@ -72,7 +72,7 @@ public final class Proposer implements AutoCloseable {
    */
   public CompletableFuture<Committed> proposeOnce(byte[] entry) {
     try {
-      gate.admit(entry);
+      gate.requireSupportedByAllMembers(entry);
       return raft.propose(entry)
           .thenCompose(
               committed -> table.awaitApplied(committed.index()).thenApply(index -> committed));

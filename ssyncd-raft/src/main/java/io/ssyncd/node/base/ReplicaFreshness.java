@@ -29,7 +29,7 @@ public final class ReplicaFreshness {
    *
    * @param tableIndex the last log index applied to the replicated state
    */
-  public void update(LogStatus status, long tableIndex) {
+  public void recordIfUpToDate(LogStatus status, long tableIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
       upToDateAtMs = System.currentTimeMillis();
       index = tableIndex;
@@ -44,7 +44,7 @@ public final class ReplicaFreshness {
     long current = upToDateAtMs;
     if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
       savedAtMs = current;
-      directory.saveFreshness(current, index);
+      directory.saveUpToDatePosition(current, index);
     }
   }
 

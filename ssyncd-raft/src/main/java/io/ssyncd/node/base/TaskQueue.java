@@ -65,7 +65,7 @@ public final class TaskQueue {
   private void run(CancellableTask<?> task) {
     running = task;
     if (closed) {
-      task.stop();
+      task.cancel();
     }
     task.run();
     running = null;
@@ -83,7 +83,7 @@ public final class TaskQueue {
     closed = true;
     CancellableTask<?> now = running;
     if (now != null) {
-      now.stop();
+      now.cancel();
     }
     List<Runnable> waiting = new ArrayList<>();
     thread.getQueue().drainTo(waiting);

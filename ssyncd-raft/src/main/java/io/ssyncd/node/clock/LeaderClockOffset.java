@@ -113,11 +113,11 @@ public final class LeaderClockOffset {
   private void update(
       List<ClusterMemberView.MemberInfo> members, String self, long localWallOffsetMs) {
     for (ClusterMemberView.MemberInfo each : members) {
-      MemberStatusMessage notice = each.notice();
+      MemberStatusMessage statusMessage = each.statusMessage();
       if (each.member().role() == Role.LEADER
           && !each.member().name().equals(self)
-          && notice != null
-          && notice.state() == NodeState.INGESTING) {
+          && statusMessage != null
+          && statusMessage.state() == NodeState.INGESTING) {
         if (!each.member().name().equals(ingestingLeader)) {
           resetEstimate(each.member().name());
         }
@@ -172,10 +172,10 @@ public final class LeaderClockOffset {
    * round-trip time varies.
    */
   private boolean isWorseEstimate(ClockOffset offset, long now) {
-    long mostApart = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;
+    long maxDifferenceMs = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;
     return offset.error().compareTo(error) > 0
         && clock.steadyMillis() - measuredMs < ESTIMATE_RETENTION.toMillis()
-        && Math.abs(now - aheadOfMonotonicMs) <= mostApart;
+        && Math.abs(now - aheadOfMonotonicMs) <= maxDifferenceMs;
   }
 
   private void setOffset(long ahead) {

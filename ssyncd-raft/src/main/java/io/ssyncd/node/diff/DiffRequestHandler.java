@@ -52,26 +52,26 @@ final class DiffRequestHandler {
    *
    * @throws IllegalArgumentException if the request is invalid
    */
-  byte[] handle(DiffRequest question) throws IOException {
-    if (question instanceof DiffRequest.Prepare) {
-      return statusResponse(tables.prepare(question.request()) ? OK : BUSY);
+  byte[] handle(DiffRequest request) throws IOException {
+    if (request instanceof DiffRequest.Prepare) {
+      return statusResponse(tables.prepare(request.request()) ? OK : BUSY);
     }
-    if (question instanceof DiffRequest.Done) {
-      tables.drop(question.request());
+    if (request instanceof DiffRequest.Done) {
+      tables.drop(request.request());
       return statusResponse(OK);
     }
-    FrozenTable table = tables.find(question.request());
+    FrozenTable table = tables.find(request.request());
     if (table == null) {
-      return statusResponse(tables.isKnown(question.request()) ? WAIT : GONE);
+      return statusResponse(tables.isKnown(request.request()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
       to.writeByte(OK);
-      if (question instanceof DiffRequest.Summary summary) {
+      if (request instanceof DiffRequest.Summary summary) {
         writeSummary(table, summary.offset(), to);
-      } else if (question instanceof DiffRequest.Buckets buckets) {
+      } else if (request instanceof DiffRequest.Buckets buckets) {
         writeBuckets(table.buckets(buckets.scope(), buckets.count()), to);
-      } else if (question instanceof DiffRequest.Records records) {
+      } else if (request instanceof DiffRequest.Records records) {
         writeRecords(table, records, to);
       }
     }

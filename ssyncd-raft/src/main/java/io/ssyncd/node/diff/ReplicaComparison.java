@@ -45,7 +45,7 @@ final class ReplicaComparison {
 
   /** Sends a request to a member and waits for the response. */
   interface RequestSender {
-    byte[] send(String member, DiffRequest question)
+    byte[] send(String member, DiffRequest diffRequest)
         throws LogUnavailableException, InterruptedException;
   }
 
@@ -65,10 +65,10 @@ final class ReplicaComparison {
    * Instructs both members to freeze a copy of their state when they apply the marker entry. Call
    * before proposing that entry.
    */
-  void prepare() throws LogUnavailableException, InterruptedException {
+  void prepareMembers() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
-      byte[] answer = sender.send(member, new DiffRequest.Prepare(request));
-      if (answer.length != 1 || answer[0] != DiffRequestHandler.OK) {
+      byte[] response = sender.send(member, new DiffRequest.Prepare(request));
+      if (response.length != 1 || response[0] != DiffRequestHandler.OK) {
         throw new LogUnavailableException(
             member
                 + " is already running "
@@ -93,12 +93,14 @@ final class ReplicaComparison {
       SortedSet<Scope> all = new TreeSet<>(one.scopes().keySet());
       all.addAll(two.scopes().keySet());
       for (Scope scope : all) {
-        ScopeDigest here = one.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
-        ScopeDigest there = two.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
+        ScopeDigest firstSide = one.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
+        ScopeDigest secondSide = two.scopes().getOrDefault(scope, ScopeDigest.NOTHING);
         scopes.add(
-            new TableDiff.ScopeDiff(scope, here.records(), there.records(), here.equals(there)));
-        if (!here.equals(there)) {
-          compare(scope, ScopeBuckets.countFor(Math.max(here.records(), there.records())));
+            new TableDiff.ScopeDiff(
+                scope, firstSide.records(), secondSide.records(), firstSide.equals(secondSide)));
+        if (!firstSide.equals(secondSide)) {
+          compareScope(
+              scope, ScopeBuckets.countFor(Math.max(firstSide.records(), secondSide.records())));
         }
       }
       List<String> metadata =
@@ -113,7 +115,7 @@ final class ReplicaComparison {
   }
 
   /** Lets both members release their frozen copies before the copies expire. */
-  void release() throws InterruptedException {
+  void releaseFrozenCopies() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
         byte[] unused = sender.send(member, new DiffRequest.Done(request));
@@ -142,17 +144,17 @@ final class ReplicaComparison {
     }
   }
 
-  private void compare(Scope scope, int count)
+  private void compareScope(Scope scope, int count)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
-    long[] here = fetchBucketDigests(first, scope, count);
-    long[] there = fetchBucketDigests(second, scope, count);
+    long[] firstSide = fetchBucketDigests(first, scope, count);
+    long[] secondSide = fetchBucketDigests(second, scope, count);
     for (int bucket = 0; bucket < count; bucket++) {
-      if (here[bucket] != there[bucket]) {
+      if (firstSide[bucket] != secondSide[bucket]) {
         if (records.size() >= maxRecords) {
           truncated = true;
           return;
         }
-        compare(scope, count, bucket);
+        compareBucket(scope, count, bucket);
       }
     }
   }
@@ -170,20 +172,20 @@ final class ReplicaComparison {
     return digests;
   }
 
-  private void compare(Scope scope, int count, int bucket)
+  private void compareBucket(Scope scope, int count, int bucket)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
-    Map<SessionKey, SessionRecord> here = fetchRecords(first, scope, count, bucket);
-    Map<SessionKey, SessionRecord> there = fetchRecords(second, scope, count, bucket);
-    for (SessionRecord one : here.values()) {
-      SessionRecord two = there.remove(one.key());
+    Map<SessionKey, SessionRecord> firstSide = fetchRecords(first, scope, count, bucket);
+    Map<SessionKey, SessionRecord> secondSide = fetchRecords(second, scope, count, bucket);
+    for (SessionRecord one : firstSide.values()) {
+      SessionRecord two = secondSide.remove(one.key());
       if (!one.equals(two)) {
-        add(new TableDiff.RecordDiff(scope, one, two));
+        addDifference(new TableDiff.RecordDiff(scope, one, two));
       }
     }
-    there.values().forEach(two -> add(new TableDiff.RecordDiff(scope, null, two)));
+    secondSide.values().forEach(two -> addDifference(new TableDiff.RecordDiff(scope, null, two)));
   }
 
-  private void add(TableDiff.RecordDiff difference) {
+  private void addDifference(TableDiff.RecordDiff difference) {
     if (records.size() < maxRecords) {
       records.add(difference);
     } else {
@@ -216,12 +218,12 @@ final class ReplicaComparison {
    * Sends a request and returns the response payload, retrying until the member has applied the
    * marker entry.
    */
-  private DataInputStream sendWithRetry(String member, DiffRequest question)
+  private DataInputStream sendWithRetry(String member, DiffRequest diffRequest)
       throws IOException, LogUnavailableException, InterruptedException {
     long until = System.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
     while (true) {
       DataInputStream from =
-          new DataInputStream(new ByteArrayInputStream(sender.send(member, question)));
+          new DataInputStream(new ByteArrayInputStream(sender.send(member, diffRequest)));
       int status = from.readByte();
       if (status == DiffRequestHandler.OK) {
         return from;

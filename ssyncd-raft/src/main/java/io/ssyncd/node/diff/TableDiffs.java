@@ -91,11 +91,11 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   public CompletableFuture<byte[]> answer(String from, byte[] bytes) {
     CompletableFuture<byte[]> done = new CompletableFuture<>();
     try {
-      DiffRequest question = DiffRequest.decode(bytes);
+      DiffRequest diffRequest = DiffRequest.decode(bytes);
       thread.execute(
           () -> {
             try {
-              done.complete(requestHandler.handle(question));
+              done.complete(requestHandler.handle(diffRequest));
             } catch (Exception | Error e) {
               done.completeExceptionally(e);
             }
@@ -143,11 +143,11 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     ReplicaComparison comparison =
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
-      comparison.prepare();
+      comparison.prepareMembers();
       commitMarker(request);
       return comparison.compare();
     } finally {
-      comparison.release();
+      comparison.releaseFrozenCopies();
     }
   }
 
@@ -161,17 +161,19 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     Object unused = await(mark, "The comparison request was not committed to the Raft log");
   }
 
-  private byte[] sendRequest(String member, DiffRequest question)
+  private byte[] sendRequest(String member, DiffRequest diffRequest)
       throws LogUnavailableException, InterruptedException {
     return await(
-        member.equals(self) ? answer(self, question.encode()) : raft.ask(member, question.encode()),
+        member.equals(self)
+            ? answer(self, diffRequest.encode())
+            : raft.ask(member, diffRequest.encode()),
         member + " did not respond");
   }
 
-  private static <T> T await(CompletableFuture<T> answer, String why)
+  private static <T> T await(CompletableFuture<T> response, String why)
       throws LogUnavailableException, InterruptedException {
     try {
-      return answer.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+      return response.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new LogUnavailableException(why + ": " + cause.getMessage(), cause);

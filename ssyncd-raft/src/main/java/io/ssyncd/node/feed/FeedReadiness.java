@@ -90,32 +90,33 @@ public final class FeedReadiness {
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
       return setup.configured() ? refused : refused.asDeliberate();
     }
-    boolean connected = local.sourceStatus().isConnected();
-    observe(setup, connected, nowNanos);
+    boolean connected = local.source().isConnected();
+    trackProxyState(setup, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = readinessIfProxyDeliberatelyAbsent(setup);
       if (absent != null) {
         return absent;
       }
     }
-    Optional<Readiness> verdict =
+    Optional<Readiness> endpointReadiness =
         local.queryEndpoint(
             endpoint -> endpoint.readiness(table),
             Optional.of(
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
-    Readiness host = verdict.orElseGet(() -> proxy ? fallbackProxyReadiness() : Readiness.READY);
+    Readiness host =
+        endpointReadiness.orElseGet(() -> proxy ? fallbackProxyReadiness() : Readiness.READY);
     if (!setup.writtenOnPromotion()) {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : deliberateCost(
+              : deliberateLimitation(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
                   records);
       return omitted.worseOf(host.impact() == Impact.STATE_LOST ? host.asDeliberate() : host);
     }
-    if (verdict.isEmpty()) {
+    if (endpointReadiness.isEmpty()) {
       return host;
     }
     if (host.isProblem()) {
@@ -132,8 +133,8 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void observe(Setup setup, boolean connected, long nowNanos) {
-    long seen = local.sourceStatus().clientChangeCount();
+  private void trackProxyState(Setup setup, boolean connected, long nowNanos) {
+    long seen = local.source().clientChangeCount();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -142,7 +143,7 @@ public final class FeedReadiness {
     failed = !connected && (failed || (wasConnected && (setup.leads() || !ledWhileConnected)));
     ledWhileConnected = connected && (ledWhileConnected || setup.leads());
     wasConnected = connected;
-    writtenAsLeader = setup.leads() && (writtenAsLeader || local.sourceStatus().isIngesting());
+    writtenAsLeader = setup.leads() && (writtenAsLeader || local.source().isIngesting());
     if (!connected || setup.leads() || setup.holdsVip() || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
@@ -171,7 +172,7 @@ public final class FeedReadiness {
             || ranOnStandby
             || (setup.standbySyncEnabled() && (setup.vipFollowsLeader() || setup.marker().isSet()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.sourceStatus().isUnreachable()
+    return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
@@ -184,10 +185,10 @@ public final class FeedReadiness {
    * io.ssyncd.node.Endpoint#readiness}.
    */
   private Readiness fallbackProxyReadiness() {
-    if (local.sourceStatus().sendsNoEvents()) {
+    if (local.source().sendsNoEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.sourceStatus().isUnreachable()) {
+    if (local.source().isUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.incompatibilityWarning();
@@ -221,7 +222,7 @@ public final class FeedReadiness {
       backlog.onContentsLost();
       return records == 0
           ? Readiness.READY
-          : deliberateCost(
+          : deliberateLimitation(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               records);
@@ -238,7 +239,7 @@ public final class FeedReadiness {
     return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
-  private Readiness deliberateCost(Impact impact, String reason, long records) {
+  private Readiness deliberateLimitation(Impact impact, String reason, long records) {
     Duration estimate =
         impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
     return new Readiness(impact, reason, records, estimate, true);

@@ -36,7 +36,7 @@ public final class FeedSink {
    *
    * @param mutations the entry's changes; empty if any record may have changed
    */
-  void recordsChanged(List<Mutation> mutations) {
+  void onRecordsChanged(List<Mutation> mutations) {
     endpoint.invoke(end -> end.sink().changed(mutations));
     long puts = 0;
     for (Mutation mutation : mutations) {

@@ -50,7 +50,7 @@ public final class FeedSource {
   boolean start(Intake intake) {
     try {
       standby.onIngestStarted();
-      endpoint.require().source().start(intake);
+      endpoint.requireOpen().source().start(intake);
       ingesting = true;
     } catch (IOException | RuntimeException e) {
       log.error(

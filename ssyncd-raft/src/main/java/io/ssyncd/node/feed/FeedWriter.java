@@ -93,7 +93,9 @@ public final class FeedWriter {
     CancellableTask<List<ScopeReport>> write = CancellableTask.of(() -> writeNow(order));
     NodeLoop.Timer deadline =
         timer.schedule(
-            timeout, () -> write.expire("the write timed out after " + timeout.toSeconds() + " s"));
+            timeout,
+            () ->
+                write.cancelWithTimeout("the write timed out after " + timeout.toSeconds() + " s"));
     if (purpose == Purpose.PROMOTION) {
       health.onPromotionWriteStarted(write);
     }
@@ -117,7 +119,7 @@ public final class FeedWriter {
 
   private List<ScopeReport> writeNow(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    Endpoint end = endpoint.require();
+    Endpoint end = endpoint.requireOpen();
     if (!order.fence().holds()) {
       throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
@@ -179,7 +181,7 @@ public final class FeedWriter {
   /** Queues an operation behind the pending writes. */
   public <T> CompletableFuture<T> submit(Operation<T> operation) {
     return tasks
-        .submit(CancellableTask.uninterruptible(() -> operation.apply(endpoint.require())))
+        .submit(CancellableTask.uninterruptible(() -> operation.apply(endpoint.requireOpen())))
         .result();
   }
 

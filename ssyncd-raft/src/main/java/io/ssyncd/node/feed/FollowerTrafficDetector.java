@@ -55,7 +55,7 @@ public final class FollowerTrafficDetector {
     TreeSet<String> merged = new TreeSet<>();
     TreeSet<String> lost = new TreeSet<>();
     for (LocalFeed local : feeds) {
-      TrafficSample its = local.feed().kind().isProxy() ? sample(local) : null;
+      TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
       if (its != null && its.windows() >= WINDOWS) {
         (local.standby().isForwarding() ? merged : lost).add(local.feed().name());
       }
@@ -74,12 +74,11 @@ public final class FollowerTrafficDetector {
     return farms.isEmpty() ? "" : " The sessions of " + String.join(", ", farms) + " " + fate + ".";
   }
 
-  private TrafficSample sample(LocalFeed local) {
+  private TrafficSample takeSample(LocalFeed local) {
     // If the source supports standby mode, standby sync writes to the proxy even during client
     // traffic. Count only client events, so that those writes are not mistaken for traffic.
     boolean standby = local.standby().isSupported();
-    long events =
-        standby ? local.sourceStatus().clientChangeCount() : local.sourceStatus().eventCount();
+    long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     TrafficSample before = samples.get(local.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null

@@ -50,7 +50,7 @@ final class GuardedEndpoint {
    *
    * @throws IOException if the endpoint could not be opened
    */
-  Endpoint require() throws IOException {
+  Endpoint requireOpen() throws IOException {
     if (endpoint == null) {
       throw new IOException("replication of " + feed + " cannot be started on this host");
     }

@@ -104,7 +104,7 @@ public final class LeaderFeed {
             local.counters(),
             ingest::wake,
             () -> loop.execute(this::onProxyRestarted),
-            ingest::readsLabels);
+            ingest::doAllMembersSupportLabels);
     this.rebase = rebase;
     this.merged =
         new MergedRecordWriter(
@@ -114,7 +114,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::isWritten);
-    intake.onUncommitted(local.standby()::requeue);
+    intake.setUncommittedRecordHandler(local.standby()::requeue);
     ingest.add(intake);
   }
 
@@ -212,7 +212,7 @@ public final class LeaderFeed {
     if (phase != Phase.WRITTEN || rebasingTimestamps || !ensureLocalTimestamps()) {
       return;
     }
-    if (local.sourceStatus().start(intake)) {
+    if (local.source().start(intake)) {
       phase = Phase.INGESTING;
     } else {
       scheduleRetry();
@@ -242,7 +242,7 @@ public final class LeaderFeed {
   /** Pauses ingest. Changes that are already queued are still proposed. */
   void pauseIngest() {
     if (phase == Phase.INGESTING) {
-      local.sourceStatus().stop();
+      local.source().stop();
       phase = Phase.WRITTEN;
     }
   }
@@ -253,7 +253,7 @@ public final class LeaderFeed {
    */
   void resync() {
     if (phase == Phase.INGESTING) {
-      local.sourceStatus().resync();
+      local.source().resync();
     }
   }
 
@@ -264,7 +264,7 @@ public final class LeaderFeed {
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }
-    local.sourceStatus().stop();
+    local.source().stop();
     local.backlog().onContentsLost();
     phase = Phase.RETRYING;
     Duration pause = restartBackoff.nextDelay(System.nanoTime());
@@ -287,14 +287,14 @@ public final class LeaderFeed {
    */
   CompletableFuture<Void> stop() {
     if (phase == Phase.INGESTING) {
-      local.sourceStatus().stop();
+      local.source().stop();
     }
     phase = Phase.STOPPED;
     ingest.remove(intake);
     CancellableTask<?> now = write;
     write = null;
     if (now != null) {
-      now.stop();
+      now.cancel();
     }
     local.health().onPromotionCancelled();
     return now == null

@@ -135,7 +135,7 @@ public final class LeaderFeeds {
    * Requests a full resync from sources whose records were rejected by a record limit, once usage
    * has fallen below that limit.
    */
-  public void resyncRefused(TableLimits limits) {
+  public void resyncRejectedRecords(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
       if (limits.isBelowLowWatermark(feed.feed().kind()) && feed.intake().getAndClearRefused()) {
         feed.resync();
@@ -192,8 +192,8 @@ public final class LeaderFeeds {
    *
    * @return a future that completes when all writes have ended
    */
-  public CompletableFuture<Void> end() {
-    ingest.end();
+  public CompletableFuture<Void> stopAll() {
+    ingest.stop();
     CompletableFuture<?>[] stopped =
         feeds.values().stream().map(LeaderFeed::stop).toArray(CompletableFuture[]::new);
     feeds.clear();

@@ -91,7 +91,7 @@ public final class LocalFeed {
     return counters;
   }
 
-  public FeedSource sourceStatus() {
+  public FeedSource source() {
     return source;
   }
 

@@ -187,9 +187,9 @@ public final class LocalFeedRegistry implements HostRecords {
     return queryEndpoint(kept.key(), its -> its.target(kept), Fields.NONE);
   }
 
-  private <T> T queryEndpoint(SessionKey key, Function<Endpoint, T> question, T fallback) {
+  private <T> T queryEndpoint(SessionKey key, Function<Endpoint, T> query, T fallback) {
     LocalFeed local = byFeed.get(Feed.of(key));
-    return local == null ? fallback : local.queryEndpoint(question, fallback);
+    return local == null ? fallback : local.queryEndpoint(query, fallback);
   }
 
   /** Returns whether a client has recently changed a session in one of this host's proxies. */
@@ -263,9 +263,9 @@ public final class LocalFeedRegistry implements HostRecords {
     wanted.removeAll(table.stoppedFeeds());
     SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());
     started.removeAll(wanted);
-    int room = Math.max(0, MAX_FEEDS - wanted.size());
-    excessFeedCount = Math.max(0, started.size() - room);
-    started.stream().limit(room).forEach(wanted::add);
+    int freeSlots = Math.max(0, MAX_FEEDS - wanted.size());
+    excessFeedCount = Math.max(0, started.size() - freeSlots);
+    started.stream().limit(freeSlots).forEach(wanted::add);
     return wanted;
   }
 

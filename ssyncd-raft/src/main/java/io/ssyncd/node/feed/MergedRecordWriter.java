@@ -60,20 +60,20 @@ final class MergedRecordWriter {
       Backoff retry,
       BooleanSupplier initialWriteDone) {
     this.local = local;
-    this.throttle = new MergeThrottle(local.sourceStatus().clientChangeCount(), System.nanoTime());
+    this.throttle = new MergeThrottle(local.source().clientChangeCount(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standby().setUnwrittenMergeCounter(this::backlog);
+    local.standby().setUnwrittenMergeCounter(this::countUnwrittenRecords);
   }
 
   /**
    * Returns the number of records left to write, or 0 while throttled. Otherwise sessions from
    * health checks would keep a serving leader in the catching-up state.
    */
-  private long backlog() {
+  private long countUnwrittenRecords() {
     return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
   }
 
@@ -103,7 +103,7 @@ final class MergedRecordWriter {
     if (isThrottled()) {
       if (!pollScheduled) {
         pollScheduled = true;
-        NodeLoop.Timer unused = loop.schedule(THROTTLE_POLL, this::poll);
+        NodeLoop.Timer unused = loop.schedule(THROTTLE_POLL, this::retryThrottledWrite);
       }
       return;
     }
@@ -126,10 +126,10 @@ final class MergedRecordWriter {
     return local.feed().kind().isProxy()
         && !local.standby().isVipKnown()
         && !isFull()
-        && !throttle.allowsWrite(local.sourceStatus().clientChangeCount(), System.nanoTime());
+        && !throttle.allowsWrite(local.source().clientChangeCount(), System.nanoTime());
   }
 
-  private void poll() {
+  private void retryThrottledWrite() {
     pollScheduled = false;
     flush();
   }

@@ -26,9 +26,9 @@ final class ProxyRestartBackoff {
 
   /** Records a proxy restart and returns the delay before its sessions are restored. */
   Duration nextDelay(long nowNanos) {
-    boolean calm = lastNanos == null || nowNanos - lastNanos > RESET_AFTER.toNanos();
+    boolean wasStable = lastNanos == null || nowNanos - lastNanos > RESET_AFTER.toNanos();
     lastNanos = nowNanos;
-    if (calm) {
+    if (wasStable) {
       backoff.reset();
       return Duration.ZERO;
     }

@@ -38,7 +38,7 @@ final class SinkBacklog {
    * A backlog that needs more than this multiple of the allowed failover delay is reported
    * immediately.
    */
-  private static final int OBVIOUS_FACTOR = 2;
+  private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
    * How long a backlog must slightly exceed the allowed failover delay before it is reported, so
@@ -199,7 +199,7 @@ final class SinkBacklog {
       return Readiness.READY;
     }
     long since = excessSinceNanos == null ? nowNanos : excessSinceNanos;
-    if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(OBVIOUS_FACTOR)) > 0) {
+    if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(IMMEDIATE_REPORT_FACTOR)) > 0) {
       since = nowNanos - GRACE_PERIOD.toNanos();
     }
     excessSinceNanos = since;

@@ -134,7 +134,7 @@ public final class SinkHealth {
       log.warn(
           "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
               + " Run ssyncdctl write all --dry-run for details.",
-          WarningSubjects.of(feed),
+          WarningSubjects.ofFeed(feed),
           count,
           count == 1 ? "record" : "records",
           String.join(", ", reasons));
@@ -182,8 +182,8 @@ public final class SinkHealth {
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
    * example after a proxy restart or while standby sync is paused.
    */
-  public synchronized void resetIfInState(SinkState what) {
-    if (state == what) {
+  public synchronized void resetIfInState(SinkState expectedState) {
+    if (state == expectedState) {
       transitionTo(SinkState.IDLE);
     }
   }

@@ -24,7 +24,7 @@ public final class SourceStandbyController {
    * A source that starts also reports the records that were used within this time before its start,
    * because the VIP's arrival is detected with a delay (it is polled twice a second).
    */
-  private static final Duration LOOK_BACK = Duration.ofMillis(1500);
+  private static final Duration STARTUP_REPORT_WINDOW = Duration.ofMillis(1500);
 
   /**
    * How long a source keeps polling after the VIP has left. This covers a handover and one more
@@ -78,7 +78,7 @@ public final class SourceStandbyController {
    * Sets the forwarding queue, which enables standby mode. Sources without a queue are only started
    * and stopped, as in version 1.0.0.
    */
-  public void attach(ForwardingQueue to) {
+  public void setForwardingQueue(ForwardingQueue to) {
     queue = to;
   }
 
@@ -90,12 +90,14 @@ public final class SourceStandbyController {
       return;
     }
     long now = System.nanoTime();
-    if (vip.holdsVip() || vip.becameMasterWithin(LOOK_BACK) || local.feed().kind().isProxy()) {
+    if (vip.holdsVip()
+        || vip.becameMasterWithin(STARTUP_REPORT_WINDOW)
+        || local.feed().kind().isProxy()) {
       neededUntilNanos = now + LINGER.toNanos();
     }
     boolean needed = now - neededUntilNanos < 0;
     if (needed && mode == Mode.STOPPED) {
-      start(to);
+      startStandbyMode(to);
     } else if (!needed && mode == Mode.STANDBY) {
       mode = Mode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
@@ -132,7 +134,7 @@ public final class SourceStandbyController {
   }
 
   void onIngestStarted() {
-    enter(Mode.INGESTING);
+    switchMode(Mode.INGESTING);
   }
 
   /** Switches the source to standby mode if it supports that, and otherwise stops it. */
@@ -143,20 +145,20 @@ public final class SourceStandbyController {
       local.invokeEndpoint(end -> end.source().stop());
     } else {
       neededUntilNanos = System.nanoTime() + LINGER.toNanos();
-      start(to);
+      startStandbyMode(to);
     }
   }
 
-  private void start(ForwardingQueue to) {
-    enter(Mode.STANDBY);
+  private void startStandbyMode(ForwardingQueue to) {
+    switchMode(Mode.STANDBY);
     local.invokeEndpoint(end -> end.source().startStandby(to, sinceMs));
   }
 
-  private void enter(Mode next) {
+  private void switchMode(Mode next) {
     if (mode == Mode.STOPPED) {
       HostClock clock = HostClock.system();
       long nowMs = local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
-      sinceMs = nowMs - LOOK_BACK.toMillis();
+      sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();
     }
     mode = next;
   }

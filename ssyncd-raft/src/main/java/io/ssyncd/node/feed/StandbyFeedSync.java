@@ -116,7 +116,7 @@ final class StandbyFeedSync {
   }
 
   /** Returns the number of log entries whose changes have not been written to the sink. */
-  synchronized long lag() {
+  synchronized long lagEntries() {
     return changeCount - writtenChangeCount;
   }
 
@@ -131,7 +131,7 @@ final class StandbyFeedSync {
   }
 
   /** Starts a write of the pending changes and resets the set of pending changes. */
-  CancellableTask<List<ScopeReport>> write(
+  CancellableTask<List<ScopeReport>> startWrite(
       TableView table, WriteOrder.Fence fence, boolean serving) {
     Set<Scope> scopes;
     synchronized (this) {
@@ -152,10 +152,10 @@ final class StandbyFeedSync {
   }
 
   /** Cancels the running write, if any. Thread-safe. */
-  void stop() {
+  void cancelWrite() {
     CancellableTask<?> now = write;
     if (now != null) {
-      now.stop();
+      now.cancel();
     }
   }
 
@@ -209,6 +209,6 @@ final class StandbyFeedSync {
 
   /** Returns the standby sync status for display. Thread-safe. */
   synchronized FollowedSinks.Sink status() {
-    return new FollowedSinks.Sink(local.feed(), lag(), writes, records, pauseReason);
+    return new FollowedSinks.Sink(local.feed(), lagEntries(), writes, records, pauseReason);
   }
 }

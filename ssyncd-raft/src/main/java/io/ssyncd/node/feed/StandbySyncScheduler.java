@@ -105,7 +105,7 @@ public final class StandbySyncScheduler implements TableListener {
   public void stopUnlessFollower(Role role) {
     if (role != Role.FOLLOWER) {
       following = false;
-      feedSyncs.values().forEach(StandbyFeedSync::stop);
+      feedSyncs.values().forEach(StandbyFeedSync::cancelWrite);
     }
   }
 
@@ -116,7 +116,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     config = next;
     if (next.isNone()) {
-      feedSyncs.values().forEach(StandbyFeedSync::stop);
+      feedSyncs.values().forEach(StandbyFeedSync::cancelWrite);
       feedSyncs.clear();
     }
   }
@@ -183,7 +183,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.local().sourceStatus().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
+            feed.local().source().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
     if (where.holdsVip()) {
       return "this host holds the VIP";
@@ -201,11 +201,11 @@ public final class StandbySyncScheduler implements TableListener {
 
   private void write(StandbyFeedSync feed, boolean serving) {
     CancellableTask<List<ScopeReport>> write =
-        feed.write(table, new StandbySyncFence(feed, serving), serving);
+        feed.startWrite(table, new StandbySyncFence(feed, serving), serving);
     if (!following) {
       // Another thread changed the role before the write was registered, so the write must be
       // cancelled here.
-      write.stop();
+      write.cancel();
     }
     var unused =
         write
@@ -232,7 +232,7 @@ public final class StandbySyncScheduler implements TableListener {
     StandbySyncFence(StandbyFeedSync feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.trafficAtStart = feed.local().sourceStatus().clientChangeCount();
+      this.trafficAtStart = feed.local().source().clientChangeCount();
     }
 
     @Override
@@ -249,7 +249,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private boolean hasTraffic() {
       return feed.feed().kind().isProxy()
-          && feed.local().sourceStatus().clientChangeCount() != trafficAtStart;
+          && feed.local().source().clientChangeCount() != trafficAtStart;
     }
   }
 
@@ -264,7 +264,7 @@ public final class StandbySyncScheduler implements TableListener {
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
       // Track changes in every role, because the write after an election relies on them.
-      feeds.all().forEach(local -> local.sink().recordsChanged(mutations));
+      feeds.all().forEach(local -> local.sink().onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
@@ -296,7 +296,7 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private void requestFullSync() {
-    feeds.all().forEach(local -> local.sink().recordsChanged(List.of()));
+    feeds.all().forEach(local -> local.sink().onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> each.onChanged(Set.of()));
   }
 

@@ -82,7 +82,7 @@ public final class UnrestorableRecordsCheck {
     countByFeed()
         .forEach(
             (feed, count) -> {
-              String subject = WarningSubjects.of(feed);
+              String subject = WarningSubjects.ofFeed(feed);
               boolean stopped = table.stoppedFeeds().contains(feed);
               boolean notEnabled =
                   !stopped
@@ -93,11 +93,11 @@ public final class UnrestorableRecordsCheck {
                       : notEnabled
                           ? feed.kind().word() + " is not enabled on this member"
                           : "the farm is not configured on this host";
-              boolean mistake = notEnabled && enabledElsewhere.test(subject);
+              boolean isMisconfigured = notEnabled && enabledElsewhere.test(subject);
               subjects.put(
                   subject,
                   new Readiness(
-                      Readiness.Impact.STATE_LOST, reason, count, Duration.ZERO, !mistake));
+                      Readiness.Impact.STATE_LOST, reason, count, Duration.ZERO, !isMisconfigured));
             });
     return subjects;
   }

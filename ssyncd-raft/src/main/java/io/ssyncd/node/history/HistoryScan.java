@@ -25,7 +25,7 @@ final class HistoryScan {
   private final Collection<SessionKey> currentKeys;
 
   /** The change history of each matching record, by canonical key. */
-  private final Map<SessionKey, RecordHistoryBuilder> tracks = new LinkedHashMap<>();
+  private final Map<SessionKey, RecordHistoryBuilder> histories = new LinkedHashMap<>();
 
   private LogReplayFilter replayFilter = new LogReplayFilter(1);
   private boolean logComplete = true;
@@ -63,15 +63,15 @@ final class HistoryScan {
     logComplete = index <= 1;
     truncated = false;
     restoring = null;
-    resetTracks();
+    resetHistories();
   }
 
-  private void resetTracks() {
-    tracks.clear();
+  private void resetHistories() {
+    histories.clear();
     for (SessionKey key : currentKeys) {
-      RecordHistoryBuilder track = trackFor(key);
-      if (track != null) {
-        track.addCurrentKey(key);
+      RecordHistoryBuilder history = getOrCreateHistory(key);
+      if (history != null) {
+        history.addCurrentKey(key);
       }
     }
   }
@@ -101,7 +101,7 @@ final class HistoryScan {
 
   private void processBatch(long index, long atMs, Entry.Batch batch) {
     if (replayFilter.discardAssumedEpochIfStale(batch)) {
-      resetTracks();
+      resetHistories();
     }
     if (!replayFilter.accept(batch)) {
       return;
@@ -120,33 +120,33 @@ final class HistoryScan {
 
   private void recordChange(SessionKey key, RecordChange change) {
     if (keyFilter.test(key)) {
-      RecordHistoryBuilder track = trackFor(key);
-      if (track != null) {
-        track.addChange(key, change);
+      RecordHistoryBuilder history = getOrCreateHistory(key);
+      if (history != null) {
+        history.addChange(key, change);
       }
     }
   }
 
-  private @Nullable RecordHistoryBuilder trackFor(SessionKey key) {
+  private @Nullable RecordHistoryBuilder getOrCreateHistory(SessionKey key) {
     SessionKey common = aliases.key(key);
-    RecordHistoryBuilder track = tracks.get(common);
-    if (track == null) {
-      if (tracks.size() >= maxRecords) {
+    RecordHistoryBuilder history = histories.get(common);
+    if (history == null) {
+      if (histories.size() >= maxRecords) {
         truncated = true;
         return null;
       }
-      track = new RecordHistoryBuilder(key, aliases, maxChanges, logComplete);
-      tracks.put(common, track);
+      history = new RecordHistoryBuilder(key, aliases, maxChanges, logComplete);
+      histories.put(common, history);
     }
-    return track;
+    return history;
   }
 
   private void processClear(long index, long atMs, Kind kind, @Nullable Scope scope) {
-    tracks.forEach(
-        (key, track) -> {
+    histories.forEach(
+        (key, history) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            track.addBulkChange(new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
+            history.addBulkChange(new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
   }
@@ -188,12 +188,12 @@ final class HistoryScan {
   private void finishRestore(
       long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {
     replayFilter.startEpoch(index, null);
-    restoredRecords.values().forEach(saved -> trackFor(saved.key()));
-    tracks.forEach(
-        (key, track) -> {
+    restoredRecords.values().forEach(saved -> getOrCreateHistory(saved.key()));
+    histories.forEach(
+        (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
-          if (saved != null || track.currentValue() != null) {
-            track.addBulkChange(new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
+          if (saved != null || history.currentValue() != null) {
+            history.addBulkChange(new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });
   }
@@ -204,7 +204,7 @@ final class HistoryScan {
 
   List<RecordHistory> finish() {
     List<RecordHistory> all = new ArrayList<>();
-    tracks.values().forEach(track -> all.addAll(track.build()));
+    histories.values().forEach(history -> all.addAll(history.build()));
     return all;
   }
 }

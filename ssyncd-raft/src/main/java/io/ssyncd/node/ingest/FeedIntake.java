@@ -100,7 +100,7 @@ public final class FeedIntake implements Intake {
    * Sets the callback that receives the records that may be uncommitted when the queue closes, and
    * any records offered later. The callback must not block.
    */
-  public void onUncommitted(Consumer<SessionRecord> receiver) {
+  public void setUncommittedRecordHandler(Consumer<SessionRecord> receiver) {
     synchronized (pending) {
       uncommitted = receiver;
     }
@@ -233,9 +233,9 @@ public final class FeedIntake implements Intake {
     synchronized (pending) {
       boolean caughtUp =
           pending.size() <= Math.min(RESYNC_THRESHOLD, maxKeys / 2) && bytes <= MAX_BYTES / 2;
-      boolean room = overflowed && !closed && caughtUp;
-      overflowed &= !room;
-      return room;
+      boolean recovered = overflowed && !closed && caughtUp;
+      overflowed &= !recovered;
+      return recovered;
     }
   }
 

@@ -32,7 +32,7 @@ public final class ImportIntake extends RecordImport {
             counters,
             ingest::wake,
             () -> {},
-            ingest::readsLabels);
+            ingest::doAllMembersSupportLabels);
     ingest.add(intake);
   }
 

@@ -122,14 +122,14 @@ public final class IngestBatcher {
     this.onFailure = onFailure;
     this.onCapacityAvailable = onCapacityAvailable;
     this.backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
-    int most = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
-    this.builder = new BatchBuilder(most, EntryCodec.MAX_MUTATIONS);
+    int maxBatchBytes = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
+    this.builder = new BatchBuilder(maxBatchBytes, EntryCodec.MAX_MUTATIONS);
   }
 
   /**
    * Returns whether all members support session keys that identify a service by label. Thread-safe.
    */
-  public boolean readsLabels() {
+  public boolean doAllMembersSupportLabels() {
     return gate.isOpen(UpgradeGate.LABELS);
   }
 
@@ -144,7 +144,7 @@ public final class IngestBatcher {
   }
 
   /** Registers the one queue whose changes come first in every batch. Thread-safe. */
-  void addFirst(FeedIntake intake) {
+  void addWithPriority(FeedIntake intake) {
     priorityIntake = intake;
     add(intake);
   }
@@ -182,7 +182,7 @@ public final class IngestBatcher {
   }
 
   /** Stops proposing batches. A batch in flight may still be committed. Thread-safe. */
-  public void end() {
+  public void stop() {
     // Close the queues first, because callers waiting for a drain check the closed flag to
     // distinguish a commit from a shutdown.
     for (FeedIntake intake : intakes) {
@@ -366,7 +366,7 @@ public final class IngestBatcher {
   }
 
   private void abort(String why) {
-    end();
+    stop();
     onFailure.accept(why);
   }
 

@@ -35,9 +35,9 @@ public final class MergeIntake {
             new FeedCounters(),
             ingest::wake,
             () -> {},
-            ingest::readsLabels);
+            ingest::doAllMembersSupportLabels);
     intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
-    ingest.addFirst(intake);
+    ingest.addWithPriority(intake);
   }
 
   /**
@@ -70,6 +70,6 @@ public final class MergeIntake {
 
   private boolean isSupportedByAllMembers(SessionRecord record) {
     return ingest.isSupportedByAllMembers(record.key().kind())
-        && (!record.key().isLabelled() || ingest.readsLabels());
+        && (!record.key().isLabelled() || ingest.doAllMembersSupportLabels());
   }
 }

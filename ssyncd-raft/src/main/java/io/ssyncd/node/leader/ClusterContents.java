@@ -13,13 +13,13 @@ import java.util.function.BooleanSupplier;
 public record ClusterContents(
     TableView table, ReplicaFreshness freshness, BooleanSupplier caughtUp) {
   /** Returns whether the local replica has caught up with the cluster since the daemon started. */
-  boolean isKnown() {
+  boolean isCaughtUp() {
     return caughtUp.getAsBoolean();
   }
 
   /** Returns whether the cluster is known to hold at least one record. */
   boolean hasRecords() {
-    return isKnown() && !table.counts().isEmpty();
+    return isCaughtUp() && !table.counts().isEmpty();
   }
 
   /**
@@ -27,6 +27,6 @@ public record ClusterContents(
    * log assumes that the cluster is empty.
    */
   boolean isEmpty() {
-    return (isKnown() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
+    return (isCaughtUp() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
   }
 }

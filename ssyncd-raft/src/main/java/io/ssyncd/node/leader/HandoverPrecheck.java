@@ -37,11 +37,12 @@ public record HandoverPrecheck(
    * io.ssyncd.node.SyncNode#checkTransfer}.
    */
   public TransferCheck check(@Nullable String member) {
-    String name = member == null ? successors.best().orElse(null) : member;
+    String name = member == null ? successors.findBestSuccessor().orElse(null) : member;
     Optional<MemberInfo> target =
         members
             .find(name)
-            .filter(known -> !known.member().witness() && !readiness(known).isInMaintenance());
+            .filter(
+                known -> !known.member().witness() && !effectiveReadiness(known).isInMaintenance());
     Optional<MemberInfo> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
     // Proceed if the target is invalid, because the transfer reports that error itself. Without a
@@ -49,13 +50,14 @@ public record HandoverPrecheck(
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
-    MemberReadiness its = readiness(target.get());
-    MemberReadiness leaders = readiness(leader.get());
-    boolean clientsAreThere =
+    MemberReadiness targetReadiness = effectiveReadiness(target.get());
+    MemberReadiness leaderReadiness = effectiveReadiness(leader.get());
+    boolean targetHasClients =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
     // Refuse a target that is less ready than the leader, unless the target already receives the
     // client traffic and the VIP does not follow the leader.
-    if (Ranking.isWorseTarget(its, leaders) && (vipFollowsLeader || !clientsAreThere)) {
+    if (Ranking.isWorseTarget(targetReadiness, leaderReadiness)
+        && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
           name,
           Verdict.REFUSE,
@@ -63,17 +65,18 @@ public record HandoverPrecheck(
               + " is less ready than the leader "
               + leader.get().name()
               + " ("
-              + its.describe()
+              + targetReadiness.describe()
               + ")");
     }
     // Do not wait for the target to catch up if it already has the clients or the leader has an
     // outage.
-    boolean urgent = clientsAreThere || Ranking.servesMore(its, leaders);
+    boolean urgent = targetHasClients || Ranking.hasFewerOutages(targetReadiness, leaderReadiness);
     boolean catchingUp =
-        its.problems().values().stream()
+        targetReadiness.problems().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
     return catchingUp && !urgent
-        ? new TransferCheck(name, Verdict.WAIT, name + " is catching up (" + its.describe() + ")")
+        ? new TransferCheck(
+            name, Verdict.WAIT, name + " is catching up (" + targetReadiness.describe() + ")")
         : new TransferCheck(name, Verdict.PROCEED, "");
   }
 
@@ -82,7 +85,7 @@ public record HandoverPrecheck(
    * proxy always counts as an outage. Otherwise, on a member that runs ssyncd 1.0.0, a stopped
    * proxy is assumed to start on promotion.
    */
-  private MemberReadiness readiness(MemberInfo known) {
+  private MemberReadiness effectiveReadiness(MemberInfo known) {
     MemberReadiness readiness =
         members
             .readiness(own.get())
@@ -90,14 +93,14 @@ public record HandoverPrecheck(
             .without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
     subjects.replaceAll(
-        (subject, its) -> {
-          if (its.impact() != Readiness.Impact.OUTAGE) {
-            return its;
+        (subject, targetReadiness) -> {
+          if (targetReadiness.impact() != Readiness.Impact.OUTAGE) {
+            return targetReadiness;
           }
           if (vipFollowsLeader) {
-            return Readiness.unavailable(its.reason());
+            return Readiness.unavailable(targetReadiness.reason());
           }
-          return readiness.reported() ? its : its.asDeliberate();
+          return readiness.reported() ? targetReadiness : targetReadiness.asDeliberate();
         });
     return MemberReadiness.of(subjects);
   }

@@ -79,7 +79,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   }
 
   @Override
-  public LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion of) {
+  public LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion promotion) {
     feeds.reconcile();
     IngestBatcher ingest =
         new IngestBatcher(
@@ -91,8 +91,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
             ingestThread,
             tuning,
             ingested,
-            why -> loop.execute(() -> of.onIngestFailed(leaderTerm, why)),
-            intake -> loop.execute(() -> resync(of, intake)));
+            why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
+            intake -> loop.execute(() -> resync(promotion, intake)));
     FeedIntake rebaseIntake =
         new FeedIntake(
             "ages of records",
@@ -101,7 +101,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
             new FeedCounters(),
             ingest::wake,
             () -> {},
-            ingest::readsLabels);
+            ingest::doAllMembersSupportLabels);
     ingest.add(rebaseIntake);
     TimestampRebase rebase =
         new TimestampRebase(
@@ -113,7 +113,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
         new MergeIntake(table, LocalTimeTableView.ofLeader(table), feeds, ingest),
         loop,
         local ->
-            new LeaderFeed(local, leaderTerm, ingest, loop, tuning, table, rebase, of::advance),
+            new LeaderFeed(
+                local, leaderTerm, ingest, loop, tuning, table, rebase, promotion::advance),
         feeds.all());
   }
 
@@ -122,8 +123,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
     return services.notifyPromoted(leaderTerm);
   }
 
-  private static void resync(Promotion of, FeedIntake intake) {
-    LeaderFeeds leading = of.feeds();
+  private static void resync(Promotion promotion, FeedIntake intake) {
+    LeaderFeeds leading = promotion.feeds();
     if (leading != null) {
       leading.resync(intake);
     }

@@ -69,7 +69,7 @@ public final class LeadershipTransferCoordinator {
   private volatile @Nullable Warning warning;
   private volatile MemberReadiness own = MemberReadiness.of(Map.of());
   private final long begunNanos = System.nanoTime();
-  private volatile boolean outdone;
+  private volatile boolean otherMemberServesMore;
   private volatile @Nullable String betterLeader;
   private volatile @Nullable Warning noEventsWarning;
 
@@ -106,7 +106,7 @@ public final class LeadershipTransferCoordinator {
 
   /** Returns whether another member could serve everything that this host serves, and more. */
   public boolean canOtherMemberServeMore() {
-    return outdone;
+    return otherMemberServesMore;
   }
 
   /**
@@ -129,17 +129,19 @@ public final class LeadershipTransferCoordinator {
    */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
     if (member == null) {
-      Optional<String> best = successors.best();
+      Optional<String> best = successors.findBestSuccessor();
       if (best.isEmpty()) {
-        return refused("no other member that could become leader is reachable");
+        return failUnavailable("no other member that could become leader is reachable");
       }
       // If the VIP follows the leader, refuse a successor that can serve fewer clients, because the
       // transfer would cause an outage and be reversed. In other setups, the successor's proxy may
       // be started on promotion.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
-      if (vipFollowsLeader && raft.status().role() == Role.LEADER && Ranking.servesMore(own, its)) {
-        return refused(best.get() + " cannot serve clients (" + its.describe() + ")");
+      if (vipFollowsLeader
+          && raft.status().role() == Role.LEADER
+          && Ranking.hasFewerOutages(own, its)) {
+        return failUnavailable(best.get() + " cannot serve clients (" + its.describe() + ")");
       }
       return services.transfer(raft, best.get());
     }
@@ -162,7 +164,7 @@ public final class LeadershipTransferCoordinator {
     return services.transfer(raft, member);
   }
 
-  private static CompletableFuture<Void> refused(String why) {
+  private static CompletableFuture<Void> failUnavailable(String why) {
     return CompletableFuture.failedFuture(new LogUnavailableException(why));
   }
 
@@ -186,7 +188,7 @@ public final class LeadershipTransferCoordinator {
    */
   void yieldLeadership() {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
-      Optional<String> successor = successors.best();
+      Optional<String> successor = successors.findBestSuccessor();
       if (successor.isPresent()) {
         startTransfer(successor.get(), tuning.transferPause());
       } else {
@@ -205,10 +207,11 @@ public final class LeadershipTransferCoordinator {
   /**
    * Transfers leadership to the VIP holder after the hold-down time.
    *
-   * @param away whether this member leads and has finished its writes, but does not hold the VIP
+   * @param leadsWithoutVip whether this member leads and has finished its writes, but does not hold
+   *     the VIP
    */
-  public void handOverToVipHolder(boolean away, MemberReadiness readiness) {
-    if (!away) {
+  public void handOverToVipHolder(boolean leadsWithoutVip, MemberReadiness readiness) {
+    if (!leadsWithoutVip) {
       vipHolder = null;
       warning = null;
       return;
@@ -243,20 +246,22 @@ public final class LeadershipTransferCoordinator {
     own = readiness;
     policy.observe(readiness, leads, now);
     if (readiness.problems().isEmpty()) {
-      outdone = false;
+      otherMemberServesMore = false;
       betterLeader = null;
       noEventsWarning = null;
       return;
     }
     LogStatus status = raft.status();
-    betterLeader = successors.bestWhere(policy::wouldYieldTo, status).orElse(null);
-    outdone =
+    betterLeader = successors.findBestSuccessorMatching(policy::wouldYieldTo, status).orElse(null);
+    otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
-            && successors.hasCandidateWhere(policy::isOutdoneBy);
+            && successors.hasCandidateWhere(policy::couldServeMoreClients);
     String successor =
-        leads ? successors.bestWhere(policy::isHandoverDueTo, status).orElse(null) : null;
+        leads
+            ? successors.findBestSuccessorMatching(policy::isHandoverDueTo, status).orElse(null)
+            : null;
     updateNoEventsWarning(
-        leads ? FarmHealth.of(readiness).farms(FarmHealth.Problem.DEAF) : List.of());
+        leads ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !transferInProgress && now - notBefore >= 0) {
       log.warn(
           "This leader is not ready to serve clients ({}). {} is better prepared to lead.",

@@ -53,7 +53,7 @@ public final class Promotion {
   private final Proposer proposer;
   private final SessionTable table;
   private final PromotionState state;
-  private final PromotionDelegate parts;
+  private final PromotionDelegate delegate;
   private final IngestGate gate;
   private final Backoff restartBackoff;
   private final BooleanSupplier mustNotLead;
@@ -69,7 +69,7 @@ public final class Promotion {
   /**
    * @param mustNotLead whether this member must not lead, because it is a witness or in maintenance
    *     mode
-   * @param parts creates the components of a leader term
+   * @param delegate creates the components of a leader term
    * @param changed called on the node thread when the state has changed
    */
   public Promotion(
@@ -79,7 +79,7 @@ public final class Promotion {
       Proposer proposer,
       SessionTable table,
       BooleanSupplier mustNotLead,
-      PromotionDelegate parts,
+      PromotionDelegate delegate,
       Runnable changed) {
     this.config = config;
     this.loop = loop;
@@ -88,7 +88,7 @@ public final class Promotion {
     this.state = new PromotionState(changed);
     this.gate = new IngestGate(config.promotion().deadline());
     this.mustNotLead = mustNotLead;
-    this.parts = parts;
+    this.delegate = delegate;
     this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
   }
 
@@ -152,7 +152,7 @@ public final class Promotion {
               + " hand leadership over.",
           term);
       publishState(NodeState.ELECTED);
-      parts.transferLeadership();
+      delegate.transferLeadership();
       return;
     }
     LeaderTerm now =
@@ -232,7 +232,7 @@ public final class Promotion {
     now.setEpoch(index);
     transitionTo(
         NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
-    feeds = parts.createFeeds(now, this);
+    feeds = delegate.createFeeds(now, this);
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
@@ -292,7 +292,7 @@ public final class Promotion {
         NodeState.DRAINING,
         "This member stops replicating its local changes, because " + why + ".");
     CompletableFuture<Void> stopped =
-        sinks == null ? CompletableFuture.completedFuture(null) : sinks.end();
+        sinks == null ? CompletableFuture.completedFuture(null) : sinks.stopAll();
     var unused =
         stopped.whenComplete(
             (done, error) ->
@@ -394,7 +394,7 @@ public final class Promotion {
   private boolean areServicesReady(LeaderTerm now) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
-      begun = parts.startServices(now);
+      begun = delegate.startServices(now);
       services = begun;
       var unused = begun.whenComplete((done, error) -> loop.execute(this::advance));
     }
@@ -407,14 +407,14 @@ public final class Promotion {
   }
 
   private void transitionTo(NodeState next, String why) {
-    state.transitionTo(next, why, facts());
+    state.transitionTo(next, why, leadershipInfo());
   }
 
   private void publishState(NodeState next) {
-    state.publish(next, facts());
+    state.publish(next, leadershipInfo());
   }
 
-  private PromotionState.LeadershipInfo facts() {
+  private PromotionState.LeadershipInfo leadershipInfo() {
     return new PromotionState.LeadershipInfo(leads, leaderTerm, verified);
   }
 }

@@ -13,9 +13,9 @@ public interface PromotionDelegate {
    * Creates, without starting them, the sources and sinks of a leader whose first log entry (OPEN)
    * has been applied.
    *
-   * @param of the promotion to notify of their progress
+   * @param promotion the promotion to notify of their progress
    */
-  LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion of);
+  LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion promotion);
 
   /**
    * Notifies the cluster services, such as file sets and datasets, of the promotion. The future

@@ -62,7 +62,7 @@ public final class PromotionState {
    *
    * @throws IllegalStateException if the transition is not allowed
    */
-  void transitionTo(NodeState next, String why, LeadershipInfo facts) {
+  void transitionTo(NodeState next, String why, LeadershipInfo leadership) {
     NodeState before = current();
     if (!isValidTransition(before, next)) {
       throw new IllegalStateException(
@@ -73,19 +73,19 @@ public final class PromotionState {
     boolean minor =
         next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
     log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
-    publish(next, facts);
+    publish(next, leadership);
   }
 
   /** Publishes a new snapshot of the state without validating or logging a transition. */
-  void publish(NodeState next, LeadershipInfo facts) {
-    LeaderTerm leaderTerm = facts.leaderTerm();
+  void publish(NodeState next, LeadershipInfo leadership) {
+    LeaderTerm leaderTerm = leadership.leaderTerm();
     view =
         new View(
             next,
             next == current() ? view.since() : Instant.now(),
-            facts.leads(),
+            leadership.leads(),
             leaderTerm == null ? System.nanoTime() : leaderTerm.electedNanos(),
-            leaderTerm != null && facts.verified(),
+            leaderTerm != null && leadership.verified(),
             leaderTerm == null ? 0 : leaderTerm.epoch());
     onChange.run();
   }

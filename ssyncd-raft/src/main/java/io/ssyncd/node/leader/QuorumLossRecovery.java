@@ -91,7 +91,7 @@ public final class QuorumLossRecovery {
   private @Nullable CompletableFuture<Void> merged;
   private long epoch;
   private volatile boolean servedWithoutQuorum;
-  private volatile boolean ledByBetter;
+  private volatile boolean leaderIsBetterPrepared;
   private int writesInFlight;
   private int tries;
   private long notBefore = System.nanoTime();
@@ -139,7 +139,7 @@ public final class QuorumLossRecovery {
    * straight back.
    */
   public boolean hasUncommittedChanges() {
-    return servedWithoutQuorum && !ledByBetter;
+    return servedWithoutQuorum && !leaderIsBetterPrepared;
   }
 
   /**
@@ -159,7 +159,8 @@ public final class QuorumLossRecovery {
   /**
    * Advances the recovery. Call several times a second.
    *
-   * @param ledByBetter whether another member leads and would lose fewer sessions than this one
+   * @param leaderIsBetterPrepared whether another member leads and would lose fewer sessions than
+   *     this one
    * @param replicaWritten whether the local replica has been written to Pound and the kernel
    * @param committed supplies a future that completes when all changes ingested so far are
    *     committed
@@ -167,11 +168,11 @@ public final class QuorumLossRecovery {
   public void tick(
       LogStatus status,
       PromotionState.View view,
-      boolean ledByBetter,
+      boolean leaderIsBetterPrepared,
       boolean replicaWritten,
       Supplier<CompletableFuture<Void>> committed) {
     long now = System.nanoTime();
-    this.ledByBetter = ledByBetter;
+    this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
       checkServedBeforeCluster();
     }
@@ -191,7 +192,7 @@ public final class QuorumLossRecovery {
       retry.reset();
       if (servedWithoutQuorum) {
         quorumRestoredNanos = quorumRestoredNanos == null ? Long.valueOf(now) : quorumRestoredNanos;
-        if (isMerged(view, committed, now)) {
+        if (areLocalSessionsCommitted(view, committed, now)) {
           finishRecovery("this member is the leader, and its local sessions are now replicated");
         } else {
           handleQuorumRestored(status, view.state(), now - quorumRestoredNanos);
@@ -217,7 +218,7 @@ public final class QuorumLossRecovery {
     }
     if (!replicaWritten) {
       if (now - quorumLostNanos >= deadline.toNanos() && mayStartWrite(now)) {
-        writeLastKnown(WriteRequest.ofLastKnown(ALL, null));
+        restoreFromLocalReplica(WriteRequest.ofLastKnown(ALL, null));
       }
     } else if (now - quorumLostNanos >= minOutage.toNanos()) {
       if (warning == null || servedBeforeCluster) {
@@ -246,7 +247,7 @@ public final class QuorumLossRecovery {
    * Returns whether this leader has committed its local sessions. Waits two election timeouts after
    * ingest starts, so that the sources can report their existing records first.
    */
-  private boolean isMerged(
+  private boolean areLocalSessionsCommitted(
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
@@ -268,7 +269,8 @@ public final class QuorumLossRecovery {
     merged = null;
   }
 
-  private void handleQuorumRestored(LogStatus status, NodeState state, long backFor) {
+  private void handleQuorumRestored(
+      LogStatus status, NodeState state, long quorumRestoredForNanos) {
     if (state == NodeState.INGESTING) {
       return;
     }
@@ -276,15 +278,15 @@ public final class QuorumLossRecovery {
       finishRecovery(
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
-    } else if (backFor >= LEADERSHIP_REQUEST_TIMEOUT.toNanos()) {
+    } else if (quorumRestoredForNanos >= LEADERSHIP_REQUEST_TIMEOUT.toNanos()) {
       finishRecovery("this member did not become leader before the timeout");
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");
     } else if (hasUncommittedChanges()
-        && contents.isKnown()
+        && contents.isCaughtUp()
         && isLedByAnother(status)
-        && backFor >= settleTime.toNanos()) {
+        && quorumRestoredForNanos >= settleTime.toNanos()) {
       // After a partition, two hosts may hold the VIP. The delay above has given keepalived time to
       // resolve that.
       warning =
@@ -322,11 +324,11 @@ public final class QuorumLossRecovery {
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      writeLastKnown(WriteRequest.ofLastKnown(EnumSet.of(kind), scope));
+      restoreFromLocalReplica(WriteRequest.ofLastKnown(EnumSet.of(kind), scope));
     }
   }
 
-  private void writeLastKnown(WriteRequest request) {
+  private void restoreFromLocalReplica(WriteRequest request) {
     writesInFlight++;
     if (tries++ == 0) {
       log.warn(

@@ -72,7 +72,9 @@ public final class TransferDelay {
     return target != null
         && members.listMembers().stream()
             .filter(known -> known.member().reachable())
-            .filter(known -> known.notice() != null && known.notice().servedWithoutQuorum())
+            .filter(
+                known ->
+                    known.statusMessage() != null && known.statusMessage().servedWithoutQuorum())
             .map(known -> known.member().name())
             .anyMatch(name -> !name.equals(target) && !name.equals(self));
   }

@@ -45,7 +45,7 @@ final class VipHoldDown {
   }
 
   /** Records whether the VIP is on this host. An expected move does not count as flapping. */
-  void update(boolean isHere, boolean expected, long now) {
+  void recordVipLocation(boolean isHere, boolean expected, long now) {
     while (!recentMoveTimes.isEmpty() && now - recentMoveTimes.getFirst() > window) {
       recentMoveTimes.removeFirst();
     }
@@ -53,8 +53,8 @@ final class VipHoldDown {
       return;
     }
     if (isHere) {
-      boolean calm = leftNanos == null || now - leftNanos >= holdDown;
-      requiredStayNanos = calm ? settle : Math.max(settle, holdDown);
+      boolean wasAbsentLongEnough = leftNanos == null || now - leftNanos >= holdDown;
+      requiredStayNanos = wasAbsentLongEnough ? settle : Math.max(settle, holdDown);
       arrivedNanos = now;
     } else if (now - arrivedNanos >= settle) {
       leftNanos = now;

@@ -50,7 +50,7 @@ public final class VipLeadershipFollower {
     long now = System.nanoTime();
     // Where the VIP follows the leader, a move that matches a change of leader is expected.
     boolean expected = !enabled && (holds ? self.equals(status.leader()) : isLedByAnother(status));
-    holdDown.update(holds, expected, now);
+    holdDown.recordVipLocation(holds, expected, now);
     moves = holdDown.moveCount();
     warning =
         holdDown.isFlapping()

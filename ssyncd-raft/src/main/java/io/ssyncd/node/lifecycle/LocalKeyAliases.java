@@ -6,14 +6,14 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 
 /** Treats two records as the same if this host's proxy identifies them by the same key. */
-record LocalKeyAliases(HostRecords known) implements Aliases {
+record LocalKeyAliases(HostRecords hostRecords) implements Aliases {
   @Override
   public SessionKey key(SessionKey key) {
-    return known.here(key).orElse(key);
+    return hostRecords.here(key).orElse(key);
   }
 
   @Override
   public SessionRecord record(SessionRecord record) {
-    return known.here(record).orElse(record);
+    return hostRecords.here(record).orElse(record);
   }
 }

@@ -82,23 +82,23 @@ public final class NodeComponents {
    * Listeners are told that the quorum is lost after it has been missing for this many election
    * timeouts.
    */
-  private static final int ELECTIONS_WITHOUT_QUORUM = 4;
+  private static final int QUORUM_LOSS_ELECTION_TIMEOUTS = 4;
 
   final NodeConfig config;
   final NodeTuning tuning;
   final ReplicatedLog raft;
   final SessionTable table;
   final DataDirectory directory;
-  public final MaintenanceModeFlag outOfService;
+  public final MaintenanceModeFlag maintenanceMode;
   private volatile LogConfig configuredMembership;
   final NodeThreads threads;
   final TableLimits limits;
   public final LocalFeedRegistry feeds;
   final Promotion promotion;
   final LeaseKeeper lease;
-  final LocalVipMonitor traffic;
-  final UnrestorableRecordsCheck unwritten;
-  final MemberStatusPublisher announcer;
+  final LocalVipMonitor vipMonitor;
+  final UnrestorableRecordsCheck unrestorableRecords;
+  final MemberStatusPublisher statusPublisher;
   final TrackUpdater track;
   public final ClusterMemberView members;
   final SuccessorSelector successors;
@@ -112,7 +112,7 @@ public final class NodeComponents {
   public final LeadershipTransferCoordinator transfers;
   public final LeadershipControl leadershipControl;
   final VipLeadershipFollower vipFollower;
-  final VipHolderHandover leadershipReturn;
+  final VipHolderHandover vipHolderHandover;
   final StallWatch stallWatch;
   final QuorumLossRecovery recovery;
   public final LeaderTermFactory leaderTerms;
@@ -120,20 +120,20 @@ public final class NodeComponents {
   final Proposer proposer;
   public final OperatorCommands operatorCommands;
   public final LocalClearApplier clears;
-  final PurgeLogCompactor purgedFiles;
+  final PurgeLogCompactor purgeCompactor;
   public final PurgeCoordinator purges;
   final ReplicaFreshness freshness;
   public final OperatorWriteExecutor writes;
   final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
   public final NodeStatusAssembler status;
   final NodeChangeNotifier changes;
-  public final StandbySyncScheduler followerWrites;
+  public final StandbySyncScheduler standbySync;
   final SessionMerge merge;
   public final TableDiffs diffs;
-  final LeaderClockOffset recordsClock;
+  final LeaderClockOffset leaderClockOffset;
   public final LeaderChangeHistory leaders;
   public final Histories histories;
-  public final NodeEventDispatcher ticks;
+  public final NodeEventDispatcher dispatcher;
 
   /**
    * The listeners and status contributors that the embedding program registered.
@@ -152,7 +152,7 @@ public final class NodeComponents {
       List<EndpointFactory> endpoints,
       VipWatch.Host host,
       DataDirectory directory,
-      Observers audience) {
+      Observers observers) {
     this.config = config;
     this.configuredMembership = config.log();
     this.tuning = tuning;
@@ -160,7 +160,7 @@ public final class NodeComponents {
     this.table = table;
     this.services = services;
     this.directory = directory;
-    this.outOfService = new MaintenanceModeFlag(config.dataDirectory());
+    this.maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
     this.threads = NodeThreads.of(config.name());
     NodeLoop loop = threads.node();
     this.limits = new TableLimits(config.limits(), table);
@@ -173,7 +173,7 @@ public final class NodeComponents {
             config.promotion().write(),
             endpoints,
             new FeedLifecycleListener());
-    this.traffic =
+    this.vipMonitor =
         new LocalVipMonitor(config, host, threads.watch(), () -> loop.execute(this::onVipMoved));
     this.members =
         new ClusterMemberView(
@@ -182,11 +182,11 @@ public final class NodeComponents {
         new SuccessorSelector(members, config.name(), doesVipFollowLeader(config), services::lag);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
-    this.recordsClock = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
-    TableView toWrite = new LocalTimeTableView(table, recordsClock::aheadMs);
+    this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
+    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::aheadMs);
     raft.preferHeirs(successors.successorOrder());
-    this.purgedFiles = new PurgeLogCompactor(raft);
-    this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgedFiles);
+    this.purgeCompactor = new PurgeLogCompactor(raft);
+    this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests = new DigestChecker(proposer, table, members, loop, tuning, config.digestEvery());
     this.snapshots = new SnapshotSaveRestore(config, limits, table, proposer);
     this.transfers =
@@ -206,7 +206,7 @@ public final class NodeComponents {
             feeds,
             services,
             transfers,
-            recordsClock);
+            leaderClockOffset);
     this.promotion =
         new Promotion(
             config,
@@ -214,7 +214,7 @@ public final class NodeComponents {
             loop,
             proposer,
             table,
-            () -> config.witness() || outOfService.isEnabled(),
+            () -> config.witness() || maintenanceMode.isEnabled(),
             leaderTerms,
             this::onStateChanged);
     this.imports = new RecordImportFactory(config.name(), loop, promotion, raft, table);
@@ -228,7 +228,7 @@ public final class NodeComponents {
             feeds,
             freshness,
             promotion::leaderTerm,
-            () -> loop.execute(this::onLastKnownWritten));
+            () -> loop.execute(this::onLocalReplicaRestored));
     this.clears = new LocalClearApplier(raft, feeds, loop);
     this.recovery =
         new QuorumLossRecovery(
@@ -238,15 +238,15 @@ public final class NodeComponents {
             transfers,
             feeds,
             writes::write,
-            traffic::vip,
+            vipMonitor::vip,
             new ClusterContents(table, freshness, clears::isReady),
             members);
     TransferDelay transferDelay =
         new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
     this.leadershipControl =
         new LeadershipControl(
-            config, transferDelay, transfers, outOfService, this::maintenanceModeSet);
-    this.unwritten = new UnrestorableRecordsCheck(config, table, feeds);
+            config, transferDelay, transfers, maintenanceMode, this::onMaintenanceModeChanged);
+    this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =
         new ReadinessMonitor(
             config,
@@ -255,13 +255,13 @@ public final class NodeComponents {
                 table,
                 limits,
                 feeds,
-                unwritten,
+                unrestorableRecords,
                 services,
                 members,
                 promotion::view,
-                traffic::vip,
+                vipMonitor::vip,
                 this::vipReadiness,
-                outOfService::isEnabled,
+                maintenanceMode::isEnabled,
                 clears::isReady,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
@@ -270,45 +270,45 @@ public final class NodeComponents {
             raft,
             members,
             successors,
-            readiness::own,
-            () -> traffic.vip().holdsVip() || feeds.hasClients(),
+            readiness::localReadiness,
+            () -> vipMonitor.vip().holdsVip() || feeds.hasClients(),
             config.promotion().drawsAddress());
-    this.leadershipReturn = new VipHolderHandover(config, raft, members, successors, transfers);
+    this.vipHolderHandover = new VipHolderHandover(config, raft, members, successors, transfers);
     this.track =
         new TrackUpdater(
             config,
-            outOfService,
+            maintenanceMode,
             raft,
             threads.track(),
             promotion::view,
-            readiness::own,
+            readiness::localReadiness,
             feeds,
-            traffic,
+            vipMonitor,
             members,
             successors,
             recovery::hasUncommittedChanges,
             transfers,
             table,
-            unwritten,
-            leadershipReturn);
-    this.announcer =
+            unrestorableRecords,
+            vipHolderHandover);
+    this.statusPublisher =
         new MemberStatusPublisher(
             raft,
             promotion::view,
             feeds,
-            traffic,
+            vipMonitor,
             digests,
             gate,
             services,
             recovery::hasUncommittedChanges,
-            purgedFiles,
+            purgeCompactor,
             readiness);
     this.changes =
         new NodeChangeNotifier(
             raft,
             promotion::view,
-            config.log().electionTimeout().multipliedBy(ELECTIONS_WITHOUT_QUORUM),
-            audience.listeners());
+            config.log().electionTimeout().multipliedBy(QUORUM_LOSS_ELECTION_TIMEOUTS),
+            observers.listeners());
     this.lease = new LeaseKeeper(raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =
         new OperatorCommandExecutor(proposer, table, tuning.commandTimeout());
@@ -319,16 +319,16 @@ public final class NodeComponents {
             raft, table, config.name(), mark -> proposer.propose(mark, tuning.commandTimeout()));
     this.leaders = new LeaderChangeHistory(tuning.memberStatusMaxAge());
     this.histories = new Histories(raft, new LocalKeyAliases(feeds));
-    this.followerWrites =
-        new StandbySyncScheduler(config, toWrite, feeds, loop, clears::isReady, traffic::vip);
+    this.standbySync =
+        new StandbySyncScheduler(config, toWrite, feeds, loop, clears::isReady, vipMonitor::vip);
     this.merge =
         new SessionMerge(
             config.name(),
             raft,
             table,
-            recordsClock::aheadMs,
+            leaderClockOffset::aheadMs,
             () -> gate.isOpen(UpgradeGate.LABELS),
-            traffic,
+            vipMonitor,
             promotion::feeds,
             new SessionMerge.Threads(loop, threads.ingest(), threads.watch()));
     this.status =
@@ -344,7 +344,7 @@ public final class NodeComponents {
             digests,
             limits,
             this::vipStatus,
-            traffic,
+            vipMonitor,
             Arrays.asList(
                 this::membershipMismatchWarning,
                 vipFollower::warning,
@@ -352,16 +352,16 @@ public final class NodeComponents {
                 transfers::warning,
                 transfers::noEventsWarning,
                 followerTraffic::warning,
-                followerWrites::warning,
+                standbySync::warning,
                 track::warning,
-                unwritten::warning,
+                unrestorableRecords::warning,
                 snapshots::warning,
                 clears::warning,
                 directory::warning,
                 this::haltWarning),
-            () -> Stream.concat(Stream.of(merge), audience.statusParts().stream()));
+            () -> Stream.concat(Stream.of(merge), observers.statusParts().stream()));
     this.stallWatch = new StallWatch(this);
-    this.ticks = new NodeEventDispatcher(this);
+    this.dispatcher = new NodeEventDispatcher(this);
   }
 
   /**
@@ -376,7 +376,7 @@ public final class NodeComponents {
         .node()
         .execute(
             () -> {
-              followerWrites.reconfigure(next.materialise());
+              standbySync.reconfigure(next.materialise());
               if (!config.witness()) {
                 feeds.reconfigure(next.feeds(), kinds, shouldReopen);
               }
@@ -395,23 +395,23 @@ public final class NodeComponents {
   // later.
 
   private Readiness vipReadiness() {
-    return traffic.readiness(track.writtenValue()).worseOf(track.readiness());
+    return vipMonitor.readiness(track.writtenValue()).worseOf(track.readiness());
   }
 
   private void onVipMoved() {
-    ticks.onVipMoved();
+    dispatcher.onVipMoved();
   }
 
   private void onStateChanged() {
-    ticks.onStateChanged();
+    dispatcher.onStateChanged();
   }
 
-  private void maintenanceModeSet() {
-    ticks.onMaintenanceModeChanged();
+  private void onMaintenanceModeChanged() {
+    dispatcher.onMaintenanceModeChanged();
   }
 
-  private void onLastKnownWritten() {
-    track.onLastKnownWritten();
+  private void onLocalReplicaRestored() {
+    track.onLocalReplicaRestored();
   }
 
   /**
@@ -419,7 +419,7 @@ public final class NodeComponents {
    * timestamps.
    */
   private void onClockOffsetChanged() {
-    followerWrites.restored(table.appliedIndex());
+    standbySync.restored(table.appliedIndex());
   }
 
   /** Returns a warning if the Raft membership differs from the configured members, or null. */
@@ -428,7 +428,7 @@ public final class NodeComponents {
   }
 
   private @Nullable Warning haltWarning() {
-    return ticks.haltWarning();
+    return dispatcher.haltWarning();
   }
 
   private NodeStatus.AddressStatus vipStatus() {
@@ -436,11 +436,11 @@ public final class NodeComponents {
     return new NodeStatus.AddressStatus(
         trackValue == null ? null : trackValue.value(),
         trackValue == null ? null : trackValue.why(),
-        traffic.vip().locationName(),
-        traffic.vrrpInstanceStates(),
+        vipMonitor.vip().locationName(),
+        vipMonitor.vrrpInstanceStates(),
         vipFollower.vipMoveCount(),
-        traffic.parsedLineCount(),
-        traffic.malformedLineCount());
+        vipMonitor.parsedLineCount(),
+        vipMonitor.malformedLineCount());
   }
 
   /**

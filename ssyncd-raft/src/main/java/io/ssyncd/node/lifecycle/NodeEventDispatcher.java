@@ -34,15 +34,15 @@ public final class NodeEventDispatcher {
   private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
 
-  private final NodeComponents parts;
+  private final NodeComponents components;
   private volatile @Nullable Warning haltWarning;
   private String loggedMembershipProblems = "";
   private String lastLeader = "";
   private boolean closing;
   private volatile long tickedNanos = System.nanoTime();
 
-  NodeEventDispatcher(NodeComponents parts) {
-    this.parts = parts;
+  NodeEventDispatcher(NodeComponents components) {
+    this.components = components;
   }
 
   /**
@@ -50,42 +50,50 @@ public final class NodeEventDispatcher {
    * is missed.
    */
   public void beforeLogStart() {
-    parts.table.onApplied(
-        new ControlEntryListener(parts.threads.node(), this::onControlEntryApplied));
-    parts.table.onApplied(parts.clears);
-    parts.table.onApplied(parts.purgedFiles);
-    parts.table.onApplied(parts.followerWrites);
-    parts.table.onApplied(parts.merge);
-    parts.table.onApplied(parts.diffs.listener());
-    parts.raft.answer(
-        parts.services.chainRequestHandler(parts.merge.chainRequestHandler(parts.diffs)));
-    parts.services.start(
-        parts.raft, parts.proposer, parts.tuning.commandTimeout(), parts.members, parts.table);
-    parts.traffic.begin();
-    parts.recovery.checkServedBeforeCluster();
-    parts.track.begin(parts.tuning.trackFileInterval());
-    parts.threads.node().execute(parts.changes::checkState);
+    components.table.onApplied(
+        new ControlEntryListener(components.threads.node(), this::onControlEntryApplied));
+    components.table.onApplied(components.clears);
+    components.table.onApplied(components.purgeCompactor);
+    components.table.onApplied(components.standbySync);
+    components.table.onApplied(components.merge);
+    components.table.onApplied(components.diffs.listener());
+    components.raft.answer(
+        components.services.chainRequestHandler(
+            components.merge.chainRequestHandler(components.diffs)));
+    components.services.start(
+        components.raft,
+        components.proposer,
+        components.tuning.commandTimeout(),
+        components.members,
+        components.table);
+    components.vipMonitor.start();
+    components.recovery.checkServedBeforeCluster();
+    components.track.start(components.tuning.trackFileInterval());
+    components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
 
   /**
    * Opens the local endpoints and starts the periodic tasks. Call after the Raft log has started.
    */
   public void afterLogStart() {
-    NodeLoop loop = parts.threads.node();
-    if (!parts.config.witness()) {
-      loop.execute(parts.feeds::reconcile);
-      parts.clears.begin();
-      loop.scheduleRepeating(FEED_REOPEN_INTERVAL, parts.feeds::retryFailedOpens);
+    NodeLoop loop = components.threads.node();
+    if (!components.config.witness()) {
+      loop.execute(components.feeds::reconcile);
+      components.clears.requestStartupBarrier();
+      loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
-    Duration tick = parts.config.log().electionTimeout().dividedBy(5);
+    Duration tick = components.config.log().electionTimeout().dividedBy(5);
     loop.scheduleRepeating(tick, this::tick);
-    loop.scheduleRepeating(parts.tuning.memberStatusInterval(), this::compareMembers);
-    parts.threads.watch().scheduleRepeating(parts.tuning.vipPollInterval(), parts.traffic::poll);
-    parts.stallWatch.begin();
-    parts
+    loop.scheduleRepeating(components.tuning.memberStatusInterval(), this::compareMembers);
+    components
+        .threads
+        .watch()
+        .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
+    components.stallWatch.start();
+    components
         .threads
         .persistence()
-        .scheduleRepeating(parts.tuning.vipPollInterval(), parts.freshness::saveIfDue);
+        .scheduleRepeating(components.tuning.vipPollInterval(), components.freshness::saveIfDue);
   }
 
   /**
@@ -93,30 +101,30 @@ public final class NodeEventDispatcher {
    * leaves the rest to the node thread.
    */
   public void onRoleChanged(Role role, long term) {
-    parts.promotion.abortWritesIfDeposed(role, term);
-    parts.followerWrites.stopUnlessFollower(role);
-    parts
+    components.promotion.abortWritesIfDeposed(role, term);
+    components.standbySync.stopUnlessFollower(role);
+    components
         .threads
         .node()
         .execute(
             () -> {
               log.debug("This member's Raft role is {} in term {}.", role, term);
-              parts.promotion.onRoleChanged(role, term);
+              components.promotion.onRoleChanged(role, term);
               tick();
             });
   }
 
   public void onHalted(String reason) {
     haltWarning = WarningCatalogue.HALTED.with(reason);
-    parts.promotion.abortWritesIfDeposed(Role.INACTIVE, 0);
-    parts.followerWrites.stopUnlessFollower(Role.INACTIVE);
-    parts
+    components.promotion.abortWritesIfDeposed(Role.INACTIVE, 0);
+    components.standbySync.stopUnlessFollower(Role.INACTIVE);
+    components
         .threads
         .node()
         .execute(
             () -> {
               log.error("The Raft log has halted, so this member no longer replicates: {}", reason);
-              parts.promotion.onRoleChanged(Role.INACTIVE, 0);
+              components.promotion.onRoleChanged(Role.INACTIVE, 0);
             });
   }
 
@@ -138,7 +146,7 @@ public final class NodeEventDispatcher {
    * Thread-safe.
    */
   public void onMaintenanceModeChanged() {
-    parts.threads.node().execute(this::onVipMoved);
+    components.threads.node().execute(this::onVipMoved);
   }
 
   /** Stops this member from requesting leadership, because it is shutting down. */
@@ -149,20 +157,20 @@ public final class NodeEventDispatcher {
   /** Re-evaluates the member's state and publishes it after the VIP arrived or left. */
   void onVipMoved() {
     tick();
-    parts.announcer.publish();
+    components.statusPublisher.publish();
   }
 
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onStateChanged() {
-    if (parts.promotion.isLeader()) {
+    if (components.promotion.isLeader()) {
       // The leader is recorded here, because the periodic check could miss a short term.
-      lastLeader = parts.config.name();
+      lastLeader = components.config.name();
     }
-    parts.changes.checkState();
-    trackLeaderChange(parts.raft.status());
-    parts.readiness.update();
-    parts.track.updateTrack();
-    parts.announcer.publish();
+    components.changes.notifyIfStateChanged();
+    trackLeaderChange(components.raft.status());
+    components.readiness.recompute();
+    components.track.updateTrack();
+    components.statusPublisher.publish();
   }
 
   /**
@@ -170,65 +178,66 @@ public final class NodeEventDispatcher {
    * was applied.
    */
   private void onControlEntryApplied() {
-    parts.promotion.checkEpoch();
-    if (!parts.config.witness()) {
-      parts.feeds.reconcile();
+    components.promotion.checkEpoch();
+    if (!components.config.witness()) {
+      components.feeds.reconcile();
     }
   }
 
   private void tick() {
     tickedNanos = System.nanoTime();
-    LogStatus now = parts.raft.status();
-    VipWatch vip = parts.traffic.vip();
-    Promotion promotion = parts.promotion;
-    parts.lease.tick(now, promotion.leaderTerm());
+    LogStatus now = components.raft.status();
+    VipWatch vip = components.vipMonitor.vip();
+    Promotion promotion = components.promotion;
+    components.lease.tick(now, promotion.leaderTerm());
     promotion.tick(now, vip.mayBeHere());
-    parts.readiness.update();
-    MemberReadiness readiness = parts.readiness.own();
-    if (parts.config.witness()) {
-      parts.transfers.handOverIfIneligible(promotion.isLeader());
-    } else if (parts.outOfService.isEnabled()) {
-      parts.transfers.observeReadiness(readiness);
-      parts.transfers.handOverIfIneligible(promotion.isLeader());
+    components.readiness.recompute();
+    MemberReadiness readiness = components.readiness.localReadiness();
+    if (components.config.witness()) {
+      components.transfers.handOverIfIneligible(promotion.isLeader());
+    } else if (components.maintenanceMode.isEnabled()) {
+      components.transfers.observeReadiness(readiness);
+      components.transfers.handOverIfIneligible(promotion.isLeader());
     } else {
-      parts.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
-      parts.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
+      components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
+      components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
       if (!closing) {
         // Ignore the VIP if keepalived was killed: the address then stays on the interface,
         // although traffic goes to another host.
-        parts.vipFollower.tick(now, vip.holdsVip() && !parts.traffic.isKeepalivedGone());
-        parts.leadershipReturn.tick(promotion.view(), vip, readiness);
-        parts.recovery.tick(
+        components.vipFollower.tick(
+            now, vip.holdsVip() && !components.vipMonitor.isKeepalivedGone());
+        components.vipHolderHandover.tick(promotion.view(), vip, readiness);
+        components.recovery.tick(
             now,
             promotion.view(),
-            parts.successors.losesLess(now.leader(), readiness),
-            parts.track.isReplicaWritten(),
+            components.successors.isBetterPreparedThanSelf(now.leader(), readiness),
+            components.track.isReplicaWritten(),
             this::whenIngestCommitted);
       }
     }
     LeaderFeeds leading = promotion.feeds();
     if (leading != null) {
-      leading.resyncRefused(parts.limits);
+      leading.resyncRejectedRecords(components.limits);
     }
-    parts.freshness.update(now, parts.table.appliedIndex());
-    parts.merge.tick(parts.feeds.all());
-    parts.followerWrites.tick(now, promotion.view().state());
-    parts.changes.tick(now);
+    components.freshness.recordIfUpToDate(now, components.table.appliedIndex());
+    components.merge.tick(components.feeds.all());
+    components.standbySync.tick(now, promotion.view().state());
+    components.changes.tick(now);
     trackLeaderChange(now);
-    parts.track.updateTrack();
+    components.track.updateTrack();
   }
 
   private void trackLeaderChange(LogStatus now) {
-    parts.leaders.update(
+    components.leaders.update(
         now,
         leader ->
-            leader.equals(parts.config.name())
-                ? parts.promotion.view().state()
-                : parts.members.state(leader));
+            leader.equals(components.config.name())
+                ? components.promotion.view().state()
+                : components.members.state(leader));
   }
 
   private CompletableFuture<Void> whenIngestCommitted() {
-    LeaderFeeds leading = parts.promotion.feeds();
+    LeaderFeeds leading = components.promotion.feeds();
     return leading == null ? new CompletableFuture<>() : leading.whenCommitted();
   }
 
@@ -237,31 +246,32 @@ public final class NodeEventDispatcher {
    * passed the deadline.
    */
   private boolean isLeadingWithoutVip() {
-    PromotionState.View view = parts.promotion.view();
+    PromotionState.View view = components.promotion.view();
     long age = System.nanoTime() - view.electedNanos();
     return view.leads()
-        && !parts.traffic.vip().mayBeHere()
-        && (view.verified() || age >= parts.config.promotion().deadline().toNanos());
+        && !components.vipMonitor.vip().mayBeHere()
+        && (view.verified() || age >= components.config.promotion().deadline().toNanos());
   }
 
   private void compareMembers() {
-    parts.members.recordCommitSample(parts.raft.status());
-    parts.recordsClock.update(parts.members.listMembers(), parts.config.name());
+    components.members.recordCommitSample(components.raft.status());
+    components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();
-    boolean leads = parts.promotion.isLeader();
-    parts.followerTraffic.tick(leads, parts.feeds.all());
-    clearObsoleteSinkWarnings(parts.raft.status().leader());
+    boolean leads = components.promotion.isLeader();
+    components.followerTraffic.tick(leads, components.feeds.all());
+    clearObsoleteSinkWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
     }
     copyConfigDigestsFromLeader();
     // Publish the readiness immediately after computing it, because the delay before an automatic
     // handover assumes that status messages are current when sent.
-    parts.readiness.update();
-    parts.announcer.publish();
-    parts.readinessLog.update(parts.members.readiness(parts.readiness.reported()));
-    parts.digests.tick(leads);
-    parts.diffs.tick();
+    components.readiness.recompute();
+    components.statusPublisher.publish();
+    components.readinessLog.logChanges(
+        components.members.readiness(components.readiness.reportedReadiness()));
+    components.digests.tick(leads);
+    components.diffs.tick();
   }
 
   /**
@@ -269,11 +279,12 @@ public final class NodeEventDispatcher {
    * member applies it when it becomes leader.
    */
   private void copyBackendStatesFromLeader() {
-    SortedMap<String, Bytes> leaders = parts.members.backendStatesOf(parts.raft.status().leader());
-    for (LocalFeed local : parts.feeds.all()) {
-      Bytes what = leaders.get(local.feed().name());
-      if (what != null) {
-        local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(what));
+    SortedMap<String, Bytes> leaders =
+        components.members.backendStatesOf(components.raft.status().leader());
+    for (LocalFeed local : components.feeds.all()) {
+      Bytes backendStates = leaders.get(local.feed().name());
+      if (backendStates != null) {
+        local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(backendStates));
       }
     }
   }
@@ -283,13 +294,13 @@ public final class NodeEventDispatcher {
    * missing backend is missing only on this host.
    */
   private void copyConfigDigestsFromLeader() {
-    String leader = parts.raft.status().leader();
-    for (ClusterMemberView.MemberInfo known : parts.members.listMembers()) {
-      MemberStatusMessage notice = known.notice();
-      if (notice != null && known.member().name().equals(leader)) {
+    String leader = components.raft.status().leader();
+    for (ClusterMemberView.MemberInfo known : components.members.listMembers()) {
+      MemberStatusMessage statusMessage = known.statusMessage();
+      if (statusMessage != null && known.member().name().equals(leader)) {
         Map<String, String> digests =
-            parts.config.name().equals(leader) ? Map.of() : notice.configurations();
-        for (LocalFeed local : parts.feeds.all()) {
+            components.config.name().equals(leader) ? Map.of() : statusMessage.configurations();
+        for (LocalFeed local : components.feeds.all()) {
           Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
           local.invokeEndpoint(endpoint -> endpoint.learnLeadersConfiguration(digest));
         }
@@ -302,14 +313,14 @@ public final class NodeEventDispatcher {
    */
   private void clearObsoleteSinkWarnings(@Nullable String leader) {
     boolean left =
-        leader != null && !leader.equals(lastLeader) && !leader.equals(parts.config.name());
+        leader != null && !leader.equals(lastLeader) && !leader.equals(components.config.name());
     lastLeader = leader == null ? lastLeader : leader;
-    for (LocalFeed local : parts.feeds.all()) {
+    for (LocalFeed local : components.feeds.all()) {
       if (left) {
         local.health().resetIfInState(SinkState.FAILED);
         local.health().resetIfInState(SinkState.PARTIAL);
       }
-      local.recheckHealth(parts.table, System.nanoTime());
+      local.recheckHealth(components.table, System.nanoTime());
     }
   }
 
@@ -317,8 +328,10 @@ public final class NodeEventDispatcher {
   private void logMembershipChanges() {
     String now =
         Stream.concat(
-                Optional.ofNullable(parts.raft.outside()).stream(),
-                Optional.ofNullable(parts.membershipMismatchWarning()).map(Warning::text).stream())
+                Optional.ofNullable(components.raft.outside()).stream(),
+                Optional.ofNullable(components.membershipMismatchWarning())
+                    .map(Warning::text)
+                    .stream())
             .collect(Collectors.joining("; "));
     if (!now.equals(loggedMembershipProblems)) {
       loggedMembershipProblems = now;

@@ -28,7 +28,7 @@ public final class NodeLifecycle {
 
   /** Creates the node's components once its data directory is open. */
   @FunctionalInterface
-  public interface PartsFactory {
+  public interface ComponentsFactory {
     NodeComponents create(DataDirectory directory);
   }
 
@@ -38,7 +38,7 @@ public final class NodeLifecycle {
   private final AtomicBoolean closed = new AtomicBoolean();
 
   /** The node's components; null before the node is started and after a failed start. */
-  private volatile @Nullable NodeComponents parts;
+  private volatile @Nullable NodeComponents components;
 
   public NodeLifecycle(NodeConfig config) {
     this.config = config;
@@ -48,7 +48,7 @@ public final class NodeLifecycle {
    * Opens the data directory, creates the node's components and starts the Raft log; see {@link
    * SyncNode#start}. If the log fails to start, the components are closed again.
    */
-  public void start(PartsFactory factory) throws LogRefusedException {
+  public void start(ComponentsFactory factory) throws LogRefusedException {
     if (!started.compareAndSet(false, true)) {
       throw new IllegalStateException("This SyncNode has already been started.");
     }
@@ -59,16 +59,16 @@ public final class NodeLifecycle {
             config.name(),
             config.log().pairing().filter(LogConfig.Pairing::alone).isPresent());
     NodeComponents created = factory.create(directory);
-    parts = created;
+    components = created;
     try {
-      created.ticks.beforeLogStart();
-      created.raft.start(created.table, new RaftEventForwarder(created.ticks));
+      created.dispatcher.beforeLogStart();
+      created.raft.start(created.table, new RaftEventForwarder(created.dispatcher));
     } catch (LogRefusedException | RuntimeException e) {
-      parts = null;
+      components = null;
       new NodeShutdown(created).closeComponents();
       throw e;
     }
-    created.ticks.afterLogStart();
+    created.dispatcher.afterLogStart();
   }
 
   /**
@@ -77,7 +77,7 @@ public final class NodeLifecycle {
    * @throws IllegalStateException if the node has not been started or its start failed
    */
   public NodeComponents requireStarted() {
-    NodeComponents current = parts;
+    NodeComponents current = components;
     if (current == null) {
       throw new IllegalStateException("This SyncNode has not been started.");
     }
@@ -97,7 +97,7 @@ public final class NodeLifecycle {
    * Only the first call has an effect.
    */
   public void close() {
-    NodeComponents current = parts;
+    NodeComponents current = components;
     if (!closed.compareAndSet(false, true) || current == null) {
       return;
     }
@@ -111,15 +111,15 @@ public final class NodeLifecycle {
 
   /** Passes role changes and halts to the node. The Raft log calls it on its own thread. */
   private final class RaftEventForwarder implements LogListener {
-    private final NodeEventDispatcher ticks;
+    private final NodeEventDispatcher dispatcher;
 
-    RaftEventForwarder(NodeEventDispatcher ticks) {
-      this.ticks = ticks;
+    RaftEventForwarder(NodeEventDispatcher dispatcher) {
+      this.dispatcher = dispatcher;
     }
 
     @Override
     public void roleChanged(Role role, long term) {
-      ticks.onRoleChanged(role, term);
+      dispatcher.onRoleChanged(role, term);
     }
 
     @Override
@@ -129,7 +129,7 @@ public final class NodeLifecycle {
 
     @Override
     public void halted(String reason) {
-      ticks.onHalted(reason);
+      dispatcher.onHalted(reason);
       haltReason.complete(reason);
     }
   }

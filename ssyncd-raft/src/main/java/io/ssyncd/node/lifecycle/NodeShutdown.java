@@ -32,21 +32,21 @@ public final class NodeShutdown {
 
   private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
 
-  private final NodeComponents parts;
+  private final NodeComponents components;
 
-  public NodeShutdown(NodeComponents parts) {
-    this.parts = parts;
+  public NodeShutdown(NodeComponents components) {
+    this.components = components;
   }
 
   /** Stops ingest, waits briefly for the queued changes to commit, and ends the leader term. */
   public void drainIngest() {
     CompletableFuture<Void> committed = new CompletableFuture<>();
-    NodeLoop loop = parts.threads.node();
+    NodeLoop loop = components.threads.node();
     loop.execute(
         () -> {
-          parts.ticks.onShutdown();
-          parts.promotion.stopIngest();
-          LeaderFeeds leading = parts.promotion.feeds();
+          components.dispatcher.onShutdown();
+          components.promotion.stopIngest();
+          LeaderFeeds leading = components.promotion.feeds();
           if (leading == null) {
             committed.complete(null);
           } else {
@@ -61,7 +61,7 @@ public final class NodeShutdown {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     loop.execute(
         () -> {
-          parts.promotion.close();
+          components.promotion.close();
           ended.complete(null);
         });
     boolean unused = await(ended, STEP_TIMEOUT);
@@ -73,23 +73,28 @@ public final class NodeShutdown {
    * #drainIngest}.
    */
   public void handOverVip() {
-    Optional<String> successor = parts.successors.best();
-    if (!parts.track.isHoldingVip() || successor.isEmpty()) {
+    Optional<String> successor = components.successors.findBestSuccessor();
+    if (!components.track.isHoldingVip() || successor.isEmpty()) {
       return;
     }
     CompletableFuture<Void> transfer =
-        isLeader() ? parts.raft.transfer(successor.get()) : CompletableFuture.completedFuture(null);
+        isLeader()
+            ? components.raft.transfer(successor.get())
+            : CompletableFuture.completedFuture(null);
     // If this member still leads after the transfer, the transfer failed or the successor handed
     // leadership back.
     BooleanSupplier failed =
-        () -> (transfer.isDone() && isLeader()) || parts.successors.best().isEmpty();
-    Duration timeout = Collections.min(List.of(MAX_HANDOVER_WAIT, parts.track.holdLimit()));
+        () ->
+            (transfer.isDone() && isLeader())
+                || components.successors.findBestSuccessor().isEmpty();
+    Duration timeout =
+        Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxVipHoldTime()));
     boolean ended =
-        awaitCondition(() -> !parts.track.claimsVip() || failed.getAsBoolean(), timeout);
-    if (!ended || parts.track.claimsVip()) {
+        awaitCondition(() -> !components.track.claimsVip() || failed.getAsBoolean(), timeout);
+    if (!ended || components.track.claimsVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
-        () -> parts.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
+        () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
       log.warn("Some sessions that were created during the handover have not reached the leader.");
     }
   }
@@ -105,40 +110,41 @@ public final class NodeShutdown {
             met.complete(null);
           }
         };
-    parts.threads.watch().scheduleRepeating(POLL, check);
+    components.threads.watch().scheduleRepeating(POLL, check);
     return await(met, timeout);
   }
 
   private boolean isLeader() {
-    return parts.raft.status().role() == Role.LEADER;
+    return components.raft.status().role() == Role.LEADER;
   }
 
   /** Closes all components except the Raft log. */
   public void closeComponents() {
-    parts.proposer.close();
-    parts.writes.close();
-    parts.diffs.close();
+    components.proposer.close();
+    components.writes.close();
+    components.diffs.close();
     closeFeeds();
     resetTrackFile();
-    parts.threads.close();
-    parts.traffic.close();
-    if (!parts.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
+    components.threads.close();
+    components.vipMonitor.close();
+    if (!components.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
       log.warn(
           "Releasing the data directory during shutdown although a write to it is still in"
               + " progress.");
     }
-    parts.directory.close();
+    components.directory.close();
   }
 
   private void closeFeeds() {
     CompletableFuture<Void> closed = new CompletableFuture<>();
-    parts
+    components
         .threads
         .node()
         .execute(
             () -> {
-              parts.promotion.close();
-              var unused = parts.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
+              components.promotion.close();
+              var unused =
+                  components.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
     if (!await(closed, FEED_CLOSE_TIMEOUT)) {
       log.warn("Replication of some farms or kernel tables did not stop cleanly during shutdown.");
@@ -151,13 +157,13 @@ public final class NodeShutdown {
    */
   private void resetTrackFile() {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();
-    parts
+    components
         .threads
         .track()
         .execute(
             () -> {
-              parts.track.close();
-              parts.stallWatch.close();
+              components.track.close();
+              components.stallWatch.close();
               fileReset.complete(null);
             });
     if (!await(fileReset, STEP_TIMEOUT)) {

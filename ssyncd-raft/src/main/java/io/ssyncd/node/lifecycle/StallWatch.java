@@ -37,7 +37,7 @@ final class StallWatch {
 
   private static final Logger log = LoggerFactory.getLogger(StallWatch.class);
 
-  private final NodeComponents parts;
+  private final NodeComponents components;
   private final @Nullable HeartbeatFile heartbeat;
   private final long maxMissed;
   private final AtomicInteger missed = new AtomicInteger();
@@ -52,17 +52,17 @@ final class StallWatch {
   private boolean stalled;
   private long nextTransferNanos = System.nanoTime();
 
-  StallWatch(NodeComponents parts) {
-    this.parts = parts;
-    this.heartbeat = HeartbeatFile.of(parts.config).orElse(null);
-    Duration timeouts = parts.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
+  StallWatch(NodeComponents components) {
+    this.components = components;
+    this.heartbeat = HeartbeatFile.fromConfig(components.config).orElse(null);
+    Duration timeouts = components.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
     this.maxMissed = Math.max(MIN_MISSED, timeouts.dividedBy(INTERVAL));
   }
 
-  void begin() {
-    if (!parts.config.witness()) {
-      parts.threads.node().scheduleRepeating(INTERVAL, this::beat);
-      parts.threads.watch().scheduleRepeating(INTERVAL, this::check);
+  void start() {
+    if (!components.config.witness()) {
+      components.threads.node().scheduleRepeating(INTERVAL, this::recordHeartbeat);
+      components.threads.watch().scheduleRepeating(INTERVAL, this::checkForStall);
     }
   }
 
@@ -73,11 +73,11 @@ final class StallWatch {
     }
   }
 
-  private void beat() {
+  private void recordHeartbeat() {
     missed.set(0);
     HeartbeatFile file = heartbeat;
     if (file != null && writeQueued.compareAndSet(false, true)) {
-      parts
+      components
           .threads
           .track()
           .execute(
@@ -88,7 +88,7 @@ final class StallWatch {
     }
   }
 
-  private void check() {
+  private void checkForStall() {
     boolean before = stalled;
     stalled = missed.incrementAndGet() > maxMissed;
     if (stalled && !before) {
@@ -100,18 +100,21 @@ final class StallWatch {
       log.info("The daemon's main loop is running again.");
     }
     if (stalled) {
-      parts.announcer.publishStalled();
+      components.statusPublisher.publishStalled();
     }
-    if (parts.config.promotion().drawsAddress()) {
+    if (components.config.promotion().drawsAddress()) {
       yieldVip();
     }
   }
 
   private void yieldVip() {
-    boolean leads = stalled && parts.raft.status().role() == Role.LEADER;
-    parts.track.setStalled(stalled && !leads);
+    boolean leads = stalled && components.raft.status().role() == Role.LEADER;
+    components.track.setStalled(stalled && !leads);
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
-      parts.successors.bestWhere(this::canServe, parts.raft.status()).ifPresent(this::handOver);
+      components
+          .successors
+          .findBestSuccessorMatching(this::canServeMoreThanStalledLeader, components.raft.status())
+          .ifPresent(this::handOver);
     }
   }
 
@@ -119,15 +122,16 @@ final class StallWatch {
    * Returns whether a member could serve more clients than this stalled leader, which counts as a
    * total outage.
    */
-  private boolean canServe(MemberReadiness member) {
+  private boolean canServeMoreThanStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
-    return Ranking.servesMore(member, parts.readiness.own().with(MemberReadiness.DAEMON, stuck));
+    return Ranking.hasFewerOutages(
+        member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));
   }
 
   private void handOver(String successor) {
-    nextTransferNanos = System.nanoTime() + parts.tuning.transferPause().toNanos();
+    nextTransferNanos = System.nanoTime() + components.tuning.transferPause().toNanos();
     var unused =
-        parts
+        components
             .raft
             .transfer(successor)
             .whenComplete(

@@ -62,7 +62,7 @@ public final class ClusterMemberView {
   private record CommitSample(long atNanos, long index) {}
 
   /** A Raft member and its latest status message, which is null if none was received. */
-  public record MemberInfo(LogMember member, @Nullable MemberStatusMessage notice) {
+  public record MemberInfo(LogMember member, @Nullable MemberStatusMessage statusMessage) {
 
     private static final MemberReadiness NOT_REPORTED =
         MemberReadiness.of(
@@ -84,11 +84,11 @@ public final class ClusterMemberView {
      * unreachable now.
      */
     public MemberReadiness readiness() {
-      return notice == null ? NOT_REPORTED : notice.readiness();
+      return statusMessage == null ? NOT_REPORTED : statusMessage.readiness();
     }
 
     public boolean holdsVip() {
-      return notice != null && notice.holdsVip();
+      return statusMessage != null && statusMessage.holdsVip();
     }
 
     MemberDetails details(@Nullable Duration sinceLastContact, Instant now) {
@@ -96,22 +96,22 @@ public final class ClusterMemberView {
           name(),
           member.reachable() && holdsVip(),
           sinceLastContact,
-          notice == null ? null : notice.release(),
+          statusMessage == null ? null : statusMessage.release(),
           uptime(now));
     }
 
     /** Returns the member's uptime, corrected for its clock offset, or null if unknown. */
     private @Nullable Duration uptime(Instant now) {
       ClockOffset clock = member.clock();
-      if (notice == null || clock == null || !member.reachable()) {
+      if (statusMessage == null || clock == null || !member.reachable()) {
         return null;
       }
       long itsNowMs = now.plus(clock.ahead()).toEpochMilli();
-      return Duration.ofMillis(Math.max(0, itsNowMs - notice.startedMs()));
+      return Duration.ofMillis(Math.max(0, itsNowMs - statusMessage.startedMs()));
     }
 
     FarmHealth health() {
-      return notice == null ? FarmHealth.GOOD : notice.health();
+      return statusMessage == null ? FarmHealth.GOOD : statusMessage.health();
     }
   }
 
@@ -214,11 +214,11 @@ public final class ClusterMemberView {
    */
   private MemberReadiness withLag(MemberInfo known) {
     MemberReadiness its = known.readiness();
-    MemberStatusMessage notice = known.notice();
-    if (notice == null || !its.reported() || known.member().witness()) {
+    MemberStatusMessage statusMessage = known.statusMessage();
+    if (statusMessage == null || !its.reported() || known.member().witness()) {
       return its;
     }
-    long lagMs = lagMs(notice.appliedIndex(), statusMaxAge);
+    long lagMs = lagMs(statusMessage.appliedIndex(), statusMaxAge);
     if (lagMs <= Readiness.MAX_DELAY.toMillis()) {
       return its;
     }
@@ -247,7 +247,7 @@ public final class ClusterMemberView {
    * feature is required if the leader has it, or if all other reachable balancers have it. A
    * feature on only one of two standbys therefore does not make the leader unready.
    */
-  public Optional<String> findReferenceMember(String part) {
+  public Optional<String> findMemberThatRequiresPart(String part) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -255,7 +255,9 @@ public final class ClusterMemberView {
             .toList();
     List<String> having =
         others.stream()
-            .filter(known -> known.notice() != null && known.notice().parts().contains(part))
+            .filter(
+                known ->
+                    known.statusMessage() != null && known.statusMessage().parts().contains(part))
             .map(MemberInfo::name)
             .toList();
     String leader = raft.status().leader();
@@ -274,17 +276,17 @@ public final class ClusterMemberView {
       @Nullable NodeState own,
       @Nullable MemberReadiness readiness) {
     LogMember member = known.member();
-    boolean mine = member.name().equals(self);
+    boolean isSelf = member.name().equals(self);
     Long applied = null;
     Long lagEntries = null;
     Long lagMs = null;
-    if (mine) {
+    if (isSelf) {
       applied = status.appliedIndex();
       lagEntries = Math.max(0, status.commitIndex() - status.appliedIndex());
       lagMs = lagMs(status.appliedIndex(), Duration.ZERO);
-    } else if (known.notice() != null) {
-      applied = known.notice().appliedIndex();
-      lagEntries = Math.max(0, committedBefore(statusMaxAge) - applied);
+    } else if (known.statusMessage() != null) {
+      applied = known.statusMessage().appliedIndex();
+      lagEntries = Math.max(0, commitIndexAtAge(statusMaxAge) - applied);
       lagMs = lagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -292,20 +294,20 @@ public final class ClusterMemberView {
         member.address(),
         member.witness(),
         member.voter(),
-        mine || member.reachable() ? role(member) : null,
+        isSelf || member.reachable() ? roleNameOf(member) : null,
         member.reachable(),
         applied,
         lagEntries,
         lagMs,
         member.clock() == null ? null : toMillis(member.clock().ahead()),
         member.clock() == null ? null : toMillis(member.clock().error()),
-        mine ? own : stateOf(known),
+        isSelf ? own : stateOf(known),
         readiness);
   }
 
   private static @Nullable NodeState stateOf(MemberInfo known) {
-    MemberStatusMessage notice = known.notice();
-    return notice == null || !known.member().reachable() ? null : notice.state();
+    MemberStatusMessage statusMessage = known.statusMessage();
+    return statusMessage == null || !known.member().reachable() ? null : statusMessage.state();
   }
 
   /**
@@ -327,7 +329,9 @@ public final class ClusterMemberView {
    */
   List<String> membersNotConfirmingFormat(int formatCode) {
     return otherMemberNames(
-        known -> known.notice() == null || !known.notice().supportedFormats().contains(formatCode));
+        known ->
+            known.statusMessage() == null
+                || !known.statusMessage().supportedFormats().contains(formatCode));
   }
 
   /**
@@ -336,7 +340,9 @@ public final class ClusterMemberView {
    */
   List<String> membersLackingFormat(int formatCode) {
     return otherMemberNames(
-        known -> known.notice() != null && !known.notice().supportedFormats().contains(formatCode));
+        known ->
+            known.statusMessage() != null
+                && !known.statusMessage().supportedFormats().contains(formatCode));
   }
 
   private List<String> otherMemberNames(Predicate<MemberInfo> which) {
@@ -350,7 +356,7 @@ public final class ClusterMemberView {
   public SortedMap<String, Bytes> backendStatesOf(@Nullable String leader) {
     return listMembers().stream()
         .filter(known -> known.member().name().equals(leader))
-        .map(MemberInfo::notice)
+        .map(MemberInfo::statusMessage)
         .filter(Objects::nonNull)
         .findFirst()
         .map(MemberStatusMessage::maintenance)
@@ -361,7 +367,7 @@ public final class ClusterMemberView {
   public SortedMap<String, Bytes> serviceMessages(int code) {
     SortedMap<String, Bytes> messages = new TreeMap<>();
     for (MemberInfo known : listMembers()) {
-      Bytes its = known.notice() == null ? null : known.notice().services().get(code);
+      Bytes its = known.statusMessage() == null ? null : known.statusMessage().services().get(code);
       if (its != null && !known.member().name().equals(self)) {
         messages.put(known.member().name(), its);
       }
@@ -383,7 +389,7 @@ public final class ClusterMemberView {
         .toList();
   }
 
-  public static String role(LogMember member) {
+  public static String roleNameOf(LogMember member) {
     return roleName(member.role(), member.witness());
   }
 
@@ -403,7 +409,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long committedBefore(Duration age) {
+  private synchronized long commitIndexAtAge(Duration age) {
     long then = System.nanoTime() - age.toNanos();
     long index = 0;
     for (CommitSample sample : samples) {
@@ -439,8 +445,8 @@ public final class ClusterMemberView {
   public static boolean isMajorityReachable(List<NodeStatus.MemberStatus> members) {
     List<NodeStatus.MemberStatus> voters =
         members.stream().filter(NodeStatus.MemberStatus::voter).toList();
-    long answer = voters.stream().filter(NodeStatus.MemberStatus::reachable).count();
-    return answer > voters.size() / 2;
+    long reachableVoters = voters.stream().filter(NodeStatus.MemberStatus::reachable).count();
+    return reachableVoters > voters.size() / 2;
   }
 
   /**
@@ -452,8 +458,8 @@ public final class ClusterMemberView {
         .anyMatch(
             known ->
                 couldLeadInstead(known)
-                    && known.notice() != null
-                    && known.notice().servedWithoutQuorum());
+                    && known.statusMessage() != null
+                    && known.statusMessage().servedWithoutQuorum());
   }
 
   /**
@@ -462,7 +468,7 @@ public final class ClusterMemberView {
    */
   public List<String> balancersNeverContacted() {
     return listMembers().stream()
-        .filter(known -> known.notice() == null && !known.member().witness())
+        .filter(known -> known.statusMessage() == null && !known.member().witness())
         .map(known -> known.member().name())
         .filter(name -> !name.equals(self))
         .toList();

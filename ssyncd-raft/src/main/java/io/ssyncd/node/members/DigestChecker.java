@@ -87,7 +87,7 @@ public final class DigestChecker {
     return latestReport;
   }
 
-  private DigestReport report(long minIndex) {
+  private DigestReport buildReport(long minIndex) {
     return DigestComparison.of(
         members.listMembers().stream()
             .map(
@@ -96,7 +96,7 @@ public final class DigestChecker {
                         known.member().name(),
                         known.member().reachable(),
                         known.member().role() == Role.LEADER,
-                        known.notice() == null ? null : known.notice().stateDigest()))
+                        known.statusMessage() == null ? null : known.statusMessage().stateDigest()))
             .toList(),
         minIndex);
   }
@@ -145,7 +145,7 @@ public final class DigestChecker {
    */
   private DigestReport refreshReport() {
     DigestReport before = latestReport;
-    DigestReport now = report(0);
+    DigestReport now = buildReport(0);
     boolean settled =
         now.members().stream()
             .filter(member -> DigestComparison.hasDiverged(before, member.name()))
@@ -193,7 +193,7 @@ public final class DigestChecker {
             .whenComplete(
                 (index, error) -> {
                   if (error != null) {
-                    done.completeExceptionally(unavailable(FailureCause.unwrap(error)));
+                    done.completeExceptionally(toUnavailableException(FailureCause.unwrap(error)));
                   } else {
                     loop.execute(() -> awaitReports(index, until, done));
                   }
@@ -201,7 +201,7 @@ public final class DigestChecker {
     return done;
   }
 
-  private static LogUnavailableException unavailable(Throwable cause) {
+  private static LogUnavailableException toUnavailableException(Throwable cause) {
     return cause instanceof LogUnavailableException known
         ? known
         : new LogUnavailableException(
@@ -211,7 +211,7 @@ public final class DigestChecker {
   }
 
   private void awaitReports(long index, long untilNanos, CompletableFuture<DigestReport> done) {
-    DigestReport report = report(index);
+    DigestReport report = buildReport(index);
     if (!DigestComparison.isIncomplete(report, index) || System.nanoTime() - untilNanos >= 0) {
       done.complete(report);
     } else {

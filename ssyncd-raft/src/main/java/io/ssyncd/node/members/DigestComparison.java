@@ -38,7 +38,8 @@ final class DigestComparison {
       boolean winsTies,
       MemberStatusMessage.@Nullable StateDigest mark) {}
 
-  private static final MarkedScopes.Marked NOTHING = new MarkedScopes.Marked(0, "0".repeat(16));
+  private static final MarkedScopes.Marked EMPTY_SCOPE_DIGEST =
+      new MarkedScopes.Marked(0, "0".repeat(16));
 
   /**
    * Compares digests at the highest index that two reachable members have reported, or else at the
@@ -103,11 +104,11 @@ final class DigestComparison {
       List<ReportedDigest> of, Function<ReportedDigest, String> digest) {
     Map<String, Long> votes =
         of.stream().collect(Collectors.groupingBy(digest, TreeMap::new, Collectors.counting()));
-    long most = votes.values().stream().mapToLong(Long::longValue).max().orElse(0);
+    long maxVotes = votes.values().stream().mapToLong(Long::longValue).max().orElse(0);
     return of.stream()
         .sorted((a, b) -> Boolean.compare(b.winsTies(), a.winsTies()))
         .map(digest)
-        .filter(each -> votes.getOrDefault(each, 0L) == most)
+        .filter(each -> votes.getOrDefault(each, 0L) == maxVotes)
         .findFirst()
         .orElse(null);
   }
@@ -117,11 +118,12 @@ final class DigestComparison {
     compared.forEach(each -> all.addAll(requireDigest(each).scopes().keySet()));
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
-      List<ReportedDigest> telling =
+      List<ReportedDigest> membersWithDigest =
           compared.stream().filter(each -> of(each, scope) != null).toList();
       String majorityDigest =
           mostCommonDigest(
-              telling, each -> java.util.Objects.requireNonNull(of(each, scope)).digest());
+              membersWithDigest,
+              each -> java.util.Objects.requireNonNull(of(each, scope)).digest());
       List<ScopeDigest> members = new ArrayList<>();
       for (ReportedDigest each : compared) {
         MarkedScopes.Marked found = of(each, scope);
@@ -145,7 +147,7 @@ final class DigestComparison {
    */
   private static MarkedScopes.@Nullable Marked of(ReportedDigest each, Scope scope) {
     MemberStatusMessage.StateDigest mark = requireDigest(each);
-    return mark.scopes().getOrDefault(scope, mark.scopesComplete() ? NOTHING : null);
+    return mark.scopes().getOrDefault(scope, mark.scopesComplete() ? EMPTY_SCOPE_DIGEST : null);
   }
 
   /** Describes which members differ and where, such as {@code lb1, lb2 versus lb3, in http f1}. */
@@ -158,7 +160,7 @@ final class DigestComparison {
             .add(member.name());
       }
     }
-    String who =
+    String memberGroups =
         byDigest.values().stream()
             .map(names -> String.join(", ", names))
             .sorted()
@@ -169,7 +171,7 @@ final class DigestComparison {
             .map(s -> s.scope().toString())
             .limit(5)
             .collect(Collectors.joining(", "));
-    return who + (where.isEmpty() ? "" : ", in " + where);
+    return memberGroups + (where.isEmpty() ? "" : ", in " + where);
   }
 
   /** Returns whether the member's digest differs from the majority's. */

@@ -55,16 +55,17 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
             (subject, its) -> {
               boolean farm = subject.startsWith(FARM_PREFIX);
               if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
-                problems.put(name(subject), Problem.AWAY);
+                problems.put(toLegacyName(subject), Problem.AWAY);
               } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
-                boolean deaf = its.impact() == Readiness.Impact.NOT_REPLICATED;
-                problems.put(name(subject), deaf ? Problem.DEAF : Problem.UNPREPARED);
+                boolean sendsNoEvents = its.impact() == Readiness.Impact.NOT_REPLICATED;
+                problems.put(
+                    toLegacyName(subject), sendsNoEvents ? Problem.DEAF : Problem.UNPREPARED);
               }
             });
     return new FarmHealth(problems);
   }
 
-  private static String name(String subject) {
+  private static String toLegacyName(String subject) {
     return switch (subject) {
       case MemberReadiness.VIP -> VIP;
       case MemberReadiness.MAINTENANCE -> MAINTENANCE;
@@ -95,13 +96,13 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
                 Readiness.unavailable(
                     "the member would be unable to serve this data after a failover"));
           } else {
-            subjects.put(FARM_PREFIX + name, ofFarm(problem));
+            subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.inferred(subjects);
+    return MemberReadiness.ofLegacyMember(subjects);
   }
 
-  private static Readiness ofFarm(Problem problem) {
+  private static Readiness toFarmReadiness(Problem problem) {
     return switch (problem) {
       case AWAY -> Readiness.unavailable("Pound is not reachable");
       case DEAF -> Readiness.notReplicating("Pound sends no session events");
@@ -110,7 +111,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   }
 
   /** Returns the farms that have this problem. */
-  public List<String> farms(Problem problem) {
+  public List<String> farmsWithProblem(Problem problem) {
     return problems.entrySet().stream()
         .filter(farm -> farm.getValue() == problem)
         .map(Map.Entry::getKey)

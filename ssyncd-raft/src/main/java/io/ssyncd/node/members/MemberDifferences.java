@@ -33,7 +33,7 @@ public final class MemberDifferences {
       if (member == null) {
         all.add(configured.getKey() + " is in the file but is not a member");
       } else {
-        compare(configured.getValue(), member, all);
+        addDifferences(configured.getValue(), member, all);
       }
     }
     actualMembers
@@ -55,7 +55,7 @@ public final class MemberDifferences {
                     + "."));
   }
 
-  private static void compare(MemberAddress configured, LogMember member, List<String> all) {
+  private static void addDifferences(MemberAddress configured, LogMember member, List<String> all) {
     if (!configured.text().equals(member.address())) {
       all.add(
           member.name()

@@ -78,59 +78,60 @@ public final class MemberStatusCodec {
    * that do not fit. Farm problems are written before other per-farm fields, because the choice of
    * leader depends on them.
    */
-  public static byte[] encode(MemberStatusMessage notice) {
+  public static byte[] encode(MemberStatusMessage message) {
     ByteBuffer to = ByteBuffer.allocate(ReplicatedLog.MAX_NOTICE_BYTES);
     to.put(VERSION);
-    putFieldHeader(to, APPLIED, 8).putLong(notice.appliedIndex());
-    byte[] state = notice.state().name().getBytes(StandardCharsets.UTF_8);
+    putFieldHeader(to, APPLIED, 8).putLong(message.appliedIndex());
+    byte[] state = message.state().name().getBytes(StandardCharsets.UTF_8);
     putFieldHeader(to, STATE, state.length).put(state);
-    putFieldHeader(to, HOLDS_VIP, 1).put((byte) (notice.holdsVip() ? 1 : 0));
-    putFieldHeader(to, SERVED_ALONE, 1).put((byte) (notice.servedWithoutQuorum() ? 1 : 0));
-    putFieldHeader(to, STARTED, 8).putLong(notice.startedMs());
-    if (notice.purgedIndex() != 0) {
-      putFieldHeader(to, PURGED, 8).putLong(notice.purgedIndex());
+    putFieldHeader(to, HOLDS_VIP, 1).put((byte) (message.holdsVip() ? 1 : 0));
+    putFieldHeader(to, SERVED_ALONE, 1).put((byte) (message.servedWithoutQuorum() ? 1 : 0));
+    putFieldHeader(to, STARTED, 8).putLong(message.startedMs());
+    if (message.purgedIndex() != 0) {
+      putFieldHeader(to, PURGED, 8).putLong(message.purgedIndex());
     }
-    if (!notice.supportedFormats().isEmpty()) {
-      putFieldHeader(to, SUPPORTED_FORMATS, notice.supportedFormats().size());
-      notice.supportedFormats().forEach(form -> to.put(form.byteValue()));
+    if (!message.supportedFormats().isEmpty()) {
+      putFieldHeader(to, SUPPORTED_FORMATS, message.supportedFormats().size());
+      message.supportedFormats().forEach(form -> to.put(form.byteValue()));
     }
-    notice
+    message
         .services()
         .forEach(
-            (code, what) -> {
-              what.writeTo(putFieldHeader(to, SERVICE, 1 + what.length()).put(code.byteValue()));
+            (code, payload) -> {
+              payload.writeTo(
+                  putFieldHeader(to, SERVICE, 1 + payload.length()).put(code.byteValue()));
             });
-    notice.health().problems().forEach((farm, why) -> putProblem(to, farm, why));
-    if (notice.readiness().reported()) {
-      byte[] readiness = ReadinessCodec.encode(notice.readiness());
+    message.health().problems().forEach((farm, why) -> putProblem(to, farm, why));
+    if (message.readiness().reported()) {
+      byte[] readiness = ReadinessCodec.encode(message.readiness());
       if (to.remaining() >= 3 + readiness.length) {
         putFieldHeader(to, READINESS, readiness.length).put(readiness);
       }
     }
-    if (notice.release() != null) {
-      putNamedField(to, RELEASE, notice.release(), new byte[0]);
+    if (message.release() != null) {
+      putNamedField(to, RELEASE, message.release(), new byte[0]);
     }
-    notice
+    message
         .maintenance()
-        .forEach((farm, what) -> putNamedField(to, MAINTENANCE, farm, what.toArray()));
-    if (notice.stateDigest() != null) {
-      putStateDigest(to, notice.stateDigest());
+        .forEach((farm, payload) -> putNamedField(to, MAINTENANCE, farm, payload.toArray()));
+    if (message.stateDigest() != null) {
+      putStateDigest(to, message.stateDigest());
     }
-    notice
+    message
         .configurations()
         .forEach((farm, digest) -> putNamedField(to, CONFIGURATION, farm, truncateDigest(digest)));
-    notice.parts().forEach(part -> putNamedField(to, PART, part, new byte[0]));
+    message.parts().forEach(part -> putNamedField(to, PART, part, new byte[0]));
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
-  private static void putNamedField(ByteBuffer to, int tag, String farm, byte[] what) {
+  private static void putNamedField(ByteBuffer to, int tag, String farm, byte[] payload) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
-    int length = 1 + name.length + what.length;
+    int length = 1 + name.length + payload.length;
     if (name.length < 256 && to.remaining() >= 3 + length) {
-      putFieldHeader(to, tag, length).put((byte) name.length).put(name).put(what);
+      putFieldHeader(to, tag, length).put((byte) name.length).put(name).put(payload);
     }
   }
 
@@ -147,14 +148,14 @@ public final class MemberStatusCodec {
     }
     ByteBuffer body =
         putFieldHeader(to, MARK, 17).putLong(mark.index()).putLong(digest(mark.digest()));
-    int whole = body.position();
+    int completeFlagPosition = body.position();
     body.put((byte) (mark.scopesComplete() ? 1 : 0));
     int end = Math.min(to.position() + MAX_SCOPE_BYTES, to.capacity());
     for (Map.Entry<Scope, MarkedScopes.Marked> each : mark.scopes().entrySet()) {
       byte[] name = each.getKey().name().getBytes(StandardCharsets.UTF_8);
       int length = 1 + 8 + 8 + name.length;
       if (to.position() + 3 + length > end) {
-        to.put(whole, (byte) 0);
+        to.put(completeFlagPosition, (byte) 0);
         return;
       }
       putFieldHeader(to, MARKED_SCOPE, length)
@@ -202,7 +203,7 @@ public final class MemberStatusCodec {
     long applied = 0;
     NodeState state = NodeState.FOLLOWER;
     boolean holdsVip = false;
-    boolean servedAlone = false;
+    boolean servedWithoutQuorum = false;
     long started = 0;
     long purged = 0;
     SortedMap<String, FarmHealth.Problem> problems = new TreeMap<>();
@@ -227,7 +228,7 @@ public final class MemberStatusCodec {
         case APPLIED -> applied = body.getLong();
         case STATE -> state = parseState(readText(body));
         case HOLDS_VIP -> holdsVip = body.get() != 0;
-        case SERVED_ALONE -> servedAlone = body.get() != 0;
+        case SERVED_ALONE -> servedWithoutQuorum = body.get() != 0;
         case STARTED -> started = body.getLong();
         case PURGED -> purged = body.getLong();
         case FARM_PROBLEM -> {
@@ -265,7 +266,7 @@ public final class MemberStatusCodec {
         applied,
         state,
         holdsVip,
-        servedAlone,
+        servedWithoutQuorum,
         started,
         health,
         configurations,

@@ -134,14 +134,15 @@ record MemberWarnings(
   private Stream<Warning> unpreparedWarnings() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> !known.health().farms(FarmHealth.Problem.UNPREPARED).isEmpty())
+        .filter(known -> !known.health().farmsWithProblem(FarmHealth.Problem.UNPREPARED).isEmpty())
         .map(
             known ->
                 WarningCatalogue.MEMBER_UNPREPARED.with(
                     "After a failover to "
                         + known.member().name()
                         + ", its Pound would refuse the sessions of "
-                        + String.join(", ", known.health().farms(FarmHealth.Problem.UNPREPARED))
+                        + String.join(
+                            ", ", known.health().farmsWithProblem(FarmHealth.Problem.UNPREPARED))
                         + ", and those clients would get new backends. Make sure that pound.cfg is"
                         + " equal on all members, then restart that Pound.",
                     WarningField.MEMBER.withValue(known.member().name())));
@@ -181,9 +182,9 @@ record MemberWarnings(
   private List<Warning> configMismatchWarnings() {
     Map<String, Map<String, TreeSet<String>>> byFarm = new TreeMap<>();
     for (ClusterMemberView.MemberInfo known : peers) {
-      MemberStatusMessage notice = known.notice();
-      if (notice != null && known.member().reachable()) {
-        notice
+      MemberStatusMessage statusMessage = known.statusMessage();
+      if (statusMessage != null && known.member().reachable()) {
+        statusMessage
             .configurations()
             .forEach(
                 (farm, digest) ->
@@ -208,7 +209,7 @@ record MemberWarnings(
                             .reduce((a, b) -> a + " versus " + b)
                             .orElse("")
                         + ".",
-                    WarningField.SUBJECT.withValue(WarningSubjects.of(Feed.farm(farm)))));
+                    WarningField.SUBJECT.withValue(WarningSubjects.ofFeed(Feed.farm(farm)))));
           }
         });
     return all;

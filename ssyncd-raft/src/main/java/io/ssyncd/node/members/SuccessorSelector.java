@@ -39,13 +39,13 @@ public final class SuccessorSelector {
    * Returns the best successor among the other reachable balancers that vote and are not in
    * maintenance mode.
    */
-  public Optional<String> best() {
+  public Optional<String> findBestSuccessor() {
     return candidates().max(preferenceOrder()).map(MemberInfo::name);
   }
 
   /**
-   * Returns the ordering that {@link #best} uses, so that the Raft log can choose a successor too.
-   * The better member is greater.
+   * Returns the ordering that {@link #findBestSuccessor} uses, so that the Raft log can choose a
+   * successor too. The better member is greater.
    */
   public Comparator<LogMember> successorOrder() {
     return Comparator.comparing(MemberInfo::of, preferenceOrder());
@@ -60,7 +60,8 @@ public final class SuccessorSelector {
         .thenComparing(
             vipFollowsLeader ? readiness.thenComparing(vip) : vip.thenComparing(readiness))
         .thenComparingLong(known -> -serviceLag.applyAsLong(known.name()))
-        .thenComparing(known -> known.notice() == null ? 0 : known.notice().appliedIndex())
+        .thenComparing(
+            known -> known.statusMessage() == null ? 0 : known.statusMessage().appliedIndex())
         .thenComparing(MemberInfo::name, Comparator.reverseOrder());
   }
 
@@ -68,9 +69,10 @@ public final class SuccessorSelector {
    * Returns the best target for an automatic handover among those with acceptable readiness. The
    * target must be caught up with the log, and must hold the VIP unless the VIP follows the leader.
    */
-  public Optional<String> bestWhere(Predicate<MemberReadiness> acceptable, LogStatus status) {
+  public Optional<String> findBestSuccessorMatching(
+      Predicate<MemberReadiness> acceptable, LogStatus status) {
     return candidates()
-        .filter(known -> known.notice() != null && acceptable.test(known.readiness()))
+        .filter(known -> known.statusMessage() != null && acceptable.test(known.readiness()))
         .filter(known -> !members.wasRecentlyLeader(known.name()))
         .filter(known -> vipFollowsLeader || known.holdsVip())
         .filter(known -> !members.isBehind(known, status))
@@ -81,18 +83,21 @@ public final class SuccessorSelector {
   /** Returns whether any member that could lead has an acceptable readiness. */
   public boolean hasCandidateWhere(Predicate<MemberReadiness> acceptable) {
     return candidates()
-        .anyMatch(known -> known.notice() != null && acceptable.test(known.readiness()));
+        .anyMatch(known -> known.statusMessage() != null && acceptable.test(known.readiness()));
   }
 
   /**
    * Returns whether the named member is another member whose outages and session losses are
    * strictly less severe than this member's.
    */
-  public boolean losesLess(@Nullable String member, MemberReadiness own) {
+  public boolean isBetterPreparedThanSelf(@Nullable String member, MemberReadiness own) {
     return !self.equals(member)
         && members
             .find(member)
-            .filter(known -> known.notice() != null && Ranking.losesLess(known.readiness(), own))
+            .filter(
+                known ->
+                    known.statusMessage() != null
+                        && Ranking.hasFewerOutagesOrLosses(known.readiness(), own))
             .isPresent();
   }
 

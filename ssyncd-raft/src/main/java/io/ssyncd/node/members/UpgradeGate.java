@@ -58,14 +58,14 @@ public final class UpgradeGate implements Proposer.Gate {
   public UpgradeGate(ClusterMemberView members, SessionTable table, Collection<Integer> services) {
     this.members = members;
     this.table = table;
-    SortedSet<Integer> forms = new TreeSet<>(services);
-    forms.add(LABELS);
+    SortedSet<Integer> formats = new TreeSet<>(services);
+    formats.add(LABELS);
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll()) {
-        forms.add(kind.code());
+        formats.add(kind.code());
       }
     }
-    this.supportedFormats = Collections.unmodifiableSortedSet(forms);
+    this.supportedFormats = Collections.unmodifiableSortedSet(formats);
   }
 
   /**
@@ -95,10 +95,10 @@ public final class UpgradeGate implements Proposer.Gate {
     if (before != null && (before.open() || at - before.atNanos() < RECHECK_INTERVAL.toNanos())) {
       return before.open();
     }
-    boolean mayLook = formatCode != LABELS || before == null;
+    boolean mayScanState = formatCode != LABELS || before == null;
     boolean open =
         members.membersNotConfirmingFormat(formatCode).isEmpty()
-            || mayLook && isAlreadyInUse(formatCode);
+            || mayScanState && isAlreadyInUse(formatCode);
     cachedChecks.put(formatCode, new CachedCheck(open, at));
     return open;
   }
@@ -122,7 +122,7 @@ public final class UpgradeGate implements Proposer.Gate {
    * @throws LogUnavailableException if a member might halt because it cannot read the entry
    */
   @Override
-  public void admit(byte[] entry) throws LogUnavailableException {
+  public void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException {
     for (int formatCode : EntryCodec.forms(entry)) {
       if (!isOpen(formatCode)) {
         String why =
@@ -148,7 +148,7 @@ public final class UpgradeGate implements Proposer.Gate {
    */
   public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
     boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();
-    Function<Integer, List<String>> whom =
+    Function<Integer, List<String>> blockingMembers =
         formatCode ->
             inGracePeriod && formatCode == LABELS
                     || !leads
@@ -157,7 +157,7 @@ public final class UpgradeGate implements Proposer.Gate {
                 ? members.membersLackingFormat(formatCode)
                 : members.membersNotConfirmingFormat(formatCode);
     return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()
-        .map(whom)
+        .map(blockingMembers)
         .flatMap(List::stream)
         .distinct()
         .sorted()

@@ -56,7 +56,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final TableView table;
   private final LongSupplier aheadMs;
   private final BooleanSupplier readsLabels;
-  private final LocalVipMonitor traffic;
+  private final LocalVipMonitor vipMonitor;
   private final Supplier<@Nullable LeaderFeeds> leading;
   private final Threads threads;
 
@@ -82,7 +82,7 @@ public final class SessionMerge implements StatusPart, TableListener {
       TableView table,
       LongSupplier aheadMs,
       BooleanSupplier readsLabels,
-      LocalVipMonitor traffic,
+      LocalVipMonitor vipMonitor,
       Supplier<@Nullable LeaderFeeds> leading,
       Threads threads) {
     this.self = self;
@@ -90,13 +90,13 @@ public final class SessionMerge implements StatusPart, TableListener {
     this.table = new LocalTimeTableView(table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
-    this.traffic = traffic;
+    this.vipMonitor = vipMonitor;
     this.leading = leading;
     this.threads = threads;
   }
 
   public void onFeedOpened(LocalFeed local) {
-    if (local.sourceStatus().supportsStandby()) {
+    if (local.source().supportsStandby()) {
       FeedForwardingQueue queue =
           new FeedForwardingQueue(local, table, readsLabels, this::onRecordCollected);
       String name = local.feed().toString();
@@ -104,8 +104,8 @@ public final class SessionMerge implements StatusPart, TableListener {
           local.feed(),
           new RecordForwarder(
               name, queue, threads.sender(), this::sendRequest, aheadMs, this::wake));
-      local.standby().attach(queue);
-      local.standby().tick(traffic.vip());
+      local.standby().setForwardingQueue(queue);
+      local.standby().tick(vipMonitor.vip());
     }
   }
 
@@ -119,12 +119,12 @@ public final class SessionMerge implements StatusPart, TableListener {
    * when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (traffic.vip().mayBeHere()) {
+    if (vipMonitor.vip().mayBeHere()) {
       vipSeenNanos = System.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.standby().tick(traffic.vip());
+        local.standby().tick(vipMonitor.vip());
       }
     }
   }
@@ -153,7 +153,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   private Duration timeSinceVipLeft() {
-    if (traffic.vip().mayBeHere()) {
+    if (vipMonitor.vip().mayBeHere()) {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
@@ -198,7 +198,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    * because client traffic is often the first sign of its arrival.
    */
   private void onRecordCollected() {
-    if (traffic.vip().mayBeHere()) {
+    if (vipMonitor.vip().mayBeHere()) {
       wake();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.watch().execute(this::pollVip);
@@ -215,7 +215,7 @@ public final class SessionMerge implements StatusPart, TableListener {
                   vipPollScheduled.set(false);
                   wake();
                 });
-    traffic.poll();
+    vipMonitor.poll();
     wake();
   }
 

@@ -36,7 +36,7 @@ public final class HandoverPolicy {
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
   private final long holdDownNanos;
-  private final boolean clientsFollow;
+  private final boolean vipFollowsLeader;
   private final Backoff pause;
 
   /** This member's current readiness problems, by affected resource, such as a farm. */
@@ -80,13 +80,13 @@ public final class HandoverPolicy {
    *     other members' reports, which may not show the same problem yet, and the restart of a
    *     proxy's worker.
    * @param firstPause the pause after the first handover; it doubles up to {@link #STABLE}
-   * @param clientsFollow whether the VIP follows the leader. If not, a handover helps no client,
+   * @param vipFollowsLeader whether the VIP follows the leader. If not, a handover helps no client,
    *     and only a proxy that sends no session events causes one.
    */
   public HandoverPolicy(
-      Duration holdDown, Duration firstPause, boolean clientsFollow, long nowNanos) {
+      Duration holdDown, Duration firstPause, boolean vipFollowsLeader, long nowNanos) {
     this.holdDownNanos = holdDown.toNanos();
-    this.clientsFollow = clientsFollow;
+    this.vipFollowsLeader = vipFollowsLeader;
     this.pause = new Backoff(firstPause, STABLE);
     this.roleNanos = nowNanos;
     this.handoverNanos = nowNanos;
@@ -107,7 +107,7 @@ public final class HandoverPolicy {
         (subject, its) ->
             problems.merge(
                 subject,
-                new Problem(Ranking.level(its), now),
+                new Problem(Ranking.severity(its), now),
                 (before, next) -> before.level() == next.level() ? before : next));
     if (now - handoverNanos >= 2 * STABLE.toNanos()) {
       pause.reset();
@@ -151,7 +151,7 @@ public final class HandoverPolicy {
 
   /** Returns whether this member, as the leader, would eventually hand over to the candidate. */
   public boolean wouldYieldTo(MemberReadiness candidate) {
-    return yieldsTo(candidate, subject -> true);
+    return isHandoverJustified(candidate, subject -> true);
   }
 
   /**
@@ -159,16 +159,16 @@ public final class HandoverPolicy {
    * problem that has lasted for the hold-down time.
    */
   public boolean isHandoverDueTo(MemberReadiness candidate) {
-    return yieldsTo(candidate, this::hasOutlastedHoldDown);
+    return isHandoverJustified(candidate, this::hasOutlastedHoldDown);
   }
 
   /**
    * Returns whether the candidate could serve clients that this member has been unable to serve for
    * at least the hold-down time.
    */
-  public boolean isOutdoneBy(MemberReadiness candidate) {
-    return Ranking.servesMore(candidate, own)
-        && yieldsTo(
+  public boolean couldServeMoreClients(MemberReadiness candidate) {
+    return Ranking.hasFewerOutages(candidate, own)
+        && isHandoverJustified(
             candidate,
             subject -> hasOutlastedHoldDown(subject) && own.get(subject).impact() == Impact.OUTAGE);
   }
@@ -178,17 +178,18 @@ public final class HandoverPolicy {
    * handover. The candidate's deliberate limitations count too. For example, a leader that is
    * refilling its proxy does not hand over to a standby whose standby sync is disabled.
    */
-  private boolean yieldsTo(MemberReadiness candidate, Predicate<String> eligible) {
+  private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)
         && own.problems().keySet().stream()
             .filter(subject -> justifiesHandover(subject) && eligible.test(subject))
             .anyMatch(
-                subject -> Ranking.level(candidate.get(subject)) < Ranking.level(own.get(subject)));
+                subject ->
+                    Ranking.severity(candidate.get(subject)) < Ranking.severity(own.get(subject)));
   }
 
   private boolean justifiesHandover(String subject) {
     Readiness its = own.get(subject);
-    if (!clientsFollow) {
+    if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
     // Do not hand over for pending records that take less than a second to write, because the

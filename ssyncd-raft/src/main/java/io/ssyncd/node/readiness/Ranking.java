@@ -33,16 +33,19 @@ public final class Ranking {
    * backlogs, and breaks ties by deliberate limitations and the estimated time to catch up.
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
-      Comparator.<MemberReadiness>comparingInt(member -> problems(member, TOTAL_OUTAGE).size())
-          .thenComparingInt(member -> problems(member, OUTAGE).size())
-          .thenComparingInt(member -> problems(member, LOSS).size())
-          .thenComparingInt(member -> problems(member, DELAY).size())
+      Comparator.<MemberReadiness>comparingInt(
+              member -> subjectsWithSeverityAtLeast(member, TOTAL_OUTAGE).size())
+          .thenComparingInt(member -> subjectsWithSeverityAtLeast(member, OUTAGE).size())
+          .thenComparingInt(member -> subjectsWithSeverityAtLeast(member, LOSS).size())
+          .thenComparingInt(member -> subjectsWithSeverityAtLeast(member, DELAY).size())
           // In a tie, rank a proxy that sends no session events lower than one that rejects
           // restored sessions, because the latter still replicates new sessions.
           .thenComparingInt(
-              member -> select(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
-          .thenComparingInt(member -> select(member, its -> level(its) == OUTAGE).size())
-          .thenComparingInt(member -> select(member, Readiness::deliberate).size())
+              member ->
+                  subjectsMatching(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
+          .thenComparingInt(
+              member -> subjectsMatching(member, its -> severity(its) == OUTAGE).size())
+          .thenComparingInt(member -> subjectsMatching(member, Readiness::deliberate).size())
           .thenComparingLong(Ranking::estimatedMs)
           .reversed();
 
@@ -64,19 +67,19 @@ public final class Ranking {
    * Returns whether one member is strictly better than another, counting only outages and lost
    * sessions.
    */
-  public static boolean losesLess(MemberReadiness member, MemberReadiness other) {
+  public static boolean hasFewerOutagesOrLosses(MemberReadiness member, MemberReadiness other) {
     return isBetter(member, other, LOSS);
   }
 
   /** Returns whether one member is strictly better than another, counting only outages. */
-  public static boolean servesMore(MemberReadiness member, MemberReadiness other) {
+  public static boolean hasFewerOutages(MemberReadiness member, MemberReadiness other) {
     return isBetter(member, other, OUTAGE);
   }
 
   private static boolean isBetter(MemberReadiness member, MemberReadiness other, int lowest) {
     for (int level = TOTAL_OUTAGE; level >= lowest; level--) {
-      Set<String> its = problems(member, level);
-      Set<String> others = problems(other, level);
+      Set<String> its = subjectsWithSeverityAtLeast(member, level);
+      Set<String> others = subjectsWithSeverityAtLeast(other, level);
       if (!its.equals(others)) {
         return others.containsAll(its);
       }
@@ -90,8 +93,8 @@ public final class Ranking {
    */
   public static boolean isWorseTarget(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
-      Set<String> targets = problems(target, level);
-      Set<String> leaders = problems(leader, level);
+      Set<String> targets = subjectsWithSeverityAtLeast(target, level);
+      Set<String> leaders = subjectsWithSeverityAtLeast(leader, level);
       if (!targets.equals(leaders)) {
         return !leaders.containsAll(targets);
       }
@@ -103,7 +106,7 @@ public final class Ranking {
    * Returns the severity of a failover's impact. Lost state and missing session events rank
    * equally, because a handover from one to the other would lose the current sessions.
    */
-  static int level(Readiness readiness) {
+  static int severity(Readiness readiness) {
     return switch (readiness.impact()) {
       case NONE -> 0;
       case DELAY -> DELAY;
@@ -112,16 +115,17 @@ public final class Ranking {
     };
   }
 
-  private static Set<String> problems(MemberReadiness member, int leastLevel) {
+  private static Set<String> subjectsWithSeverityAtLeast(MemberReadiness member, int leastLevel) {
     Set<String> subjects =
-        select(member, its -> its.isProblem() && level(its) >= Math.min(leastLevel, OUTAGE));
+        subjectsMatching(
+            member, its -> its.isProblem() && severity(its) >= Math.min(leastLevel, OUTAGE));
     if (leastLevel == TOTAL_OUTAGE) {
       subjects.retainAll(WHOLE_HOST);
     }
     return subjects;
   }
 
-  private static Set<String> select(MemberReadiness member, Predicate<Readiness> which) {
+  private static Set<String> subjectsMatching(MemberReadiness member, Predicate<Readiness> which) {
     Set<String> subjects = new TreeSet<>(member.subjects().keySet());
     subjects.remove(MemberReadiness.CLUSTER);
     subjects.removeIf(subject -> !which.test(member.get(subject)));

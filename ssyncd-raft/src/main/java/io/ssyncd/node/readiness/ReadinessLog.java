@@ -15,21 +15,21 @@ public final class ReadinessLog {
   private final Map<String, MemberReadiness> logged = new HashMap<>();
 
   /** Logs the changes in the members' readiness since the previous call. Not thread-safe. */
-  public void update(Map<String, MemberReadiness> members) {
+  public void logChanges(Map<String, MemberReadiness> members) {
     // Log lost contact at info level, because the loss of the leader already has its own warning.
     logged.keySet().stream()
         .filter(member -> !members.containsKey(member))
         .forEach(member -> log.info("This member has lost contact with {}.", member));
     logged.keySet().retainAll(members.keySet());
-    members.forEach(this::update);
+    members.forEach(this::logChanges);
   }
 
-  private void update(String member, MemberReadiness now) {
+  private void logChanges(String member, MemberReadiness now) {
     MemberReadiness before = logged.put(member, now);
     now.problems()
         .forEach(
             (subject, its) -> {
-              if (before != null && isSame(before.get(subject), its)) {
+              if (before != null && isSameProblem(before.get(subject), its)) {
                 return;
               }
               // Log cluster-wide problems at info level, because every election causes them
@@ -46,7 +46,7 @@ public final class ReadinessLog {
     }
   }
 
-  private static boolean isSame(Readiness before, Readiness now) {
+  private static boolean isSameProblem(Readiness before, Readiness now) {
     return before.isProblem() && before.impact() == now.impact();
   }
 

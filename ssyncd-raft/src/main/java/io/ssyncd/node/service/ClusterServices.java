@@ -43,7 +43,7 @@ public final class ClusterServices {
   private static final Logger log = LoggerFactory.getLogger(ClusterServices.class);
 
   private final SortedMap<Integer, ClusterService> services = new TreeMap<>();
-  private final SortedMap<Integer, Bytes> notices = new ConcurrentSkipListMap<>();
+  private final SortedMap<Integer, Bytes> statusMessages = new ConcurrentSkipListMap<>();
 
   /**
    * @throws IllegalArgumentException if there are too many services, or a service code is invalid
@@ -73,7 +73,7 @@ public final class ClusterServices {
    * code.
    */
   public SortedMap<Integer, Bytes> statusMessages() {
-    return notices;
+    return statusMessages;
   }
 
   /** Starts each service and gives it access to the cluster. Call before the Raft log starts. */
@@ -94,11 +94,11 @@ public final class ClusterServices {
    * @param others handles the requests that belong to no service
    */
   public ReplicatedLog.Questions chainRequestHandler(ReplicatedLog.Questions others) {
-    return (from, question) -> {
-      ClusterService targetService = question.length == 0 ? null : services.get(question[0] & 0xFF);
+    return (from, request) -> {
+      ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);
       return targetService == null
-          ? others.answer(from, question)
-          : targetService.answer(from, Arrays.copyOfRange(question, 1, question.length));
+          ? others.answer(from, request)
+          : targetService.answer(from, Arrays.copyOfRange(request, 1, request.length));
     };
   }
 
@@ -200,21 +200,21 @@ public final class ClusterServices {
     }
 
     @Override
-    public CompletableFuture<byte[]> ask(String member, Bytes question) {
-      ByteBuffer bytes = ByteBuffer.allocate(1 + question.length()).put((byte) code);
-      question.writeTo(bytes);
+    public CompletableFuture<byte[]> ask(String member, Bytes request) {
+      ByteBuffer bytes = ByteBuffer.allocate(1 + request.length()).put((byte) code);
+      request.writeTo(bytes);
       return raft.ask(member, bytes.array());
     }
 
     @Override
-    public void publish(Bytes notice) {
-      if (notice.length() > MAX_NOTICE_BYTES) {
+    public void publish(Bytes statusMessage) {
+      if (statusMessage.length() > MAX_NOTICE_BYTES) {
         throw new IllegalArgumentException(
             "a cluster service's status message of "
-                + notice.length()
+                + statusMessage.length()
                 + " bytes exceeds the size limit");
       }
-      notices.put(code, notice);
+      statusMessages.put(code, statusMessage);
     }
 
     @Override

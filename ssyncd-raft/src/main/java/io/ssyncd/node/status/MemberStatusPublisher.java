@@ -39,7 +39,7 @@ public final class MemberStatusPublisher {
   private final ReplicatedLog raft;
   private final Supplier<PromotionState.View> promotion;
   private final LocalFeedRegistry feeds;
-  private final LocalVipMonitor traffic;
+  private final LocalVipMonitor vipMonitor;
   private final DigestChecker digests;
   private final UpgradeGate gate;
   private final ClusterServices services;
@@ -54,7 +54,7 @@ public final class MemberStatusPublisher {
       ReplicatedLog raft,
       Supplier<PromotionState.View> promotion,
       LocalFeedRegistry feeds,
-      LocalVipMonitor traffic,
+      LocalVipMonitor vipMonitor,
       DigestChecker digests,
       UpgradeGate gate,
       ClusterServices services,
@@ -64,7 +64,7 @@ public final class MemberStatusPublisher {
     this.raft = raft;
     this.promotion = promotion;
     this.feeds = feeds;
-    this.traffic = traffic;
+    this.vipMonitor = vipMonitor;
     this.digests = digests;
     this.gate = gate;
     this.services = services;
@@ -75,12 +75,12 @@ public final class MemberStatusPublisher {
 
   /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
-    MemberReadiness readiness = monitor.reported();
+    MemberReadiness readiness = monitor.reportedReadiness();
     publish(
         new MemberStatusMessage(
             raft.status().appliedIndex(),
             promotion.get().state(),
-            traffic.vip().holdsVip(),
+            vipMonitor.vip().holdsVip(),
             uncommitted.getAsBoolean(),
             startedMs,
             FarmHealth.of(readiness),
@@ -100,37 +100,37 @@ public final class MemberStatusPublisher {
    * Thread-safe. The next {@link #publish()} replaces that message.
    */
   public synchronized void publishStalled() {
-    MemberStatusMessage notice = last;
-    if (notice == null) {
+    MemberStatusMessage message = last;
+    if (message == null) {
       return;
     }
     MemberReadiness readiness =
-        notice
+        message
             .readiness()
             .with(
                 MemberReadiness.DAEMON, Readiness.unavailable("the daemon's main loop is stalled"));
     publish(
         new MemberStatusMessage(
-            notice.appliedIndex(),
-            notice.state(),
-            traffic.vip().holdsVip(),
-            notice.servedWithoutQuorum(),
+            message.appliedIndex(),
+            message.state(),
+            vipMonitor.vip().holdsVip(),
+            message.servedWithoutQuorum(),
             startedMs,
             FarmHealth.of(readiness),
-            notice.configurations(),
-            notice.purgedIndex(),
-            notice.stateDigest(),
-            notice.supportedFormats(),
-            notice.maintenance(),
-            notice.services(),
+            message.configurations(),
+            message.purgedIndex(),
+            message.stateDigest(),
+            message.supportedFormats(),
+            message.maintenance(),
+            message.services(),
             readiness,
-            notice.parts(),
+            message.parts(),
             RELEASE));
   }
 
-  private synchronized void publish(MemberStatusMessage notice) {
-    last = notice;
-    byte[] encoded = MemberStatusCodec.encode(notice);
+  private synchronized void publish(MemberStatusMessage message) {
+    last = message;
+    byte[] encoded = MemberStatusCodec.encode(message);
     if (!Arrays.equals(encoded, published)) {
       published = encoded;
       raft.publish(encoded);
@@ -160,10 +160,10 @@ public final class MemberStatusPublisher {
   private SortedMap<String, Bytes> backendStates() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     for (LocalFeed local : feeds.all()) {
-      if (local.sourceStatus().isIngesting()) {
+      if (local.source().isIngesting()) {
         local
             .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())
-            .ifPresent(what -> maintenance.put(local.feed().name(), what));
+            .ifPresent(backendState -> maintenance.put(local.feed().name(), backendState));
       }
     }
     return maintenance;

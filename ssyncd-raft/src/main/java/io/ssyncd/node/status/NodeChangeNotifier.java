@@ -45,7 +45,7 @@ public final class NodeChangeNotifier {
   /**
    * Notifies the listeners if the promotion state has changed. Call after every state transition.
    */
-  public void checkState() {
+  public void notifyIfStateChanged() {
     NodeState now = promotion.get().state();
     NodeState before = reportedState;
     if (now != before) {

@@ -53,7 +53,7 @@ public final class NodeStatusAssembler {
   private final DigestChecker digests;
   private final TableLimits limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
-  private final LocalVipMonitor traffic;
+  private final LocalVipMonitor vipMonitor;
   private final List<Supplier<@Nullable Warning>> warningSources;
   private final Supplier<Stream<StatusPart>> statusParts;
   private final Instant since = Instant.now();
@@ -76,7 +76,7 @@ public final class NodeStatusAssembler {
       DigestChecker digests,
       TableLimits limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
-      LocalVipMonitor traffic,
+      LocalVipMonitor vipMonitor,
       List<Supplier<@Nullable Warning>> warningSources,
       Supplier<Stream<StatusPart>> statusParts) {
     this.config = config;
@@ -90,7 +90,7 @@ public final class NodeStatusAssembler {
     this.digests = digests;
     this.limits = limits;
     this.vipStatus = vipStatus;
-    this.traffic = traffic;
+    this.vipMonitor = vipMonitor;
     this.warningSources = warningSources;
     this.statusParts = statusParts;
   }
@@ -98,7 +98,8 @@ public final class NodeStatusAssembler {
   public NodeStatus currentStatus() {
     LogStatus log = raft.status();
     PromotionState.View view = promotion.view();
-    List<NodeStatus.MemberStatus> all = members.status(log, view.state(), readiness.reported());
+    List<NodeStatus.MemberStatus> all =
+        members.status(log, view.state(), readiness.reportedReadiness());
     DigestReport compared = digests.latestReport();
     return new NodeStatus(
         config.name(),
@@ -224,10 +225,10 @@ public final class NodeStatusAssembler {
       }
     }
     for (LocalFeed local : feeds.all()) {
-      String subject = WarningSubjects.of(local.feed());
+      String subject = WarningSubjects.ofFeed(local.feed());
       local.warnings().forEach(each -> warnings.add(WarningField.SUBJECT.addTo(each, subject)));
     }
-    traffic.warnings().forEach(warnings::add);
+    vipMonitor.warnings().forEach(warnings::add);
     Stream.concat(Stream.of(feeds::warning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)

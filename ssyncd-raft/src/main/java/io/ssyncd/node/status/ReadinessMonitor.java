@@ -30,7 +30,7 @@ import java.util.function.Supplier;
 
 /**
  * Computes this member's readiness for a failover. The choice of leader, the track file, the member
- * status message and {@code status} all use this one result. {@link #update} runs on the node
+ * status message and {@code status} all use this one result. {@link #recompute} runs on the node
  * thread, and any thread may read the result.
  */
 public final class ReadinessMonitor {
@@ -59,13 +59,13 @@ public final class ReadinessMonitor {
       TableView table,
       TableLimits limits,
       LocalFeedRegistry feeds,
-      UnrestorableRecordsCheck unwritten,
+      UnrestorableRecordsCheck unrestorableRecords,
       ClusterServices services,
       ClusterMemberView members,
       Supplier<PromotionState.View> promotion,
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
-      BooleanSupplier outOfService,
+      BooleanSupplier maintenanceMode,
       BooleanSupplier caughtUp,
       StandbyProxyMarker marker) {}
 
@@ -90,7 +90,7 @@ public final class ReadinessMonitor {
    * Returns this host's readiness to serve clients, without cluster-wide problems ({@link
    * MemberReadiness#CLUSTER}).
    */
-  public MemberReadiness own() {
+  public MemberReadiness localReadiness() {
     return result.own();
   }
 
@@ -98,7 +98,7 @@ public final class ReadinessMonitor {
    * Returns the readiness that this member reports to operators and to the other members, including
    * cluster-wide problems.
    */
-  public MemberReadiness reported() {
+  public MemberReadiness reportedReadiness() {
     Result last = result;
     return System.nanoTime() - last.atNanos() < MAX_AGE.toNanos()
         ? last.reported()
@@ -107,20 +107,20 @@ public final class ReadinessMonitor {
   }
 
   /** Computes the readiness again. Call it several times a second. */
-  public void update() {
+  public void recompute() {
     long now = System.nanoTime();
     boolean leads = inputs.promotion().get().leads();
     Map<String, Readiness> subjects = new TreeMap<>();
     if (!config.witness()) {
       addFeeds(subjects, leads, now);
       inputs
-          .unwritten()
+          .unrestorableRecords()
           .readiness(inputs.members()::isEnabledElsewhere)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
       addUnlessReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
 
-      if (inputs.outOfService().getAsBoolean()) {
+      if (inputs.maintenanceMode().getAsBoolean()) {
         subjects.put(
             MemberReadiness.MAINTENANCE,
             Readiness.unavailable("the member is in maintenance mode"));
@@ -162,14 +162,16 @@ public final class ReadinessMonitor {
           local
               .readiness()
               .evaluate(setup, inputs.table(), local.sink().countAccepted(counts), nowNanos);
-      subjects.put(WarningSubjects.of(feed), own.worseOf(optionalPartsReadiness(local)));
+      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(optionalPartsReadiness(local)));
     }
   }
 
   private Readiness optionalPartsReadiness(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalParts()).entrySet()) {
       Optional<String> other =
-          part.getValue() ? Optional.empty() : inputs.members().findReferenceMember(part.getKey());
+          part.getValue()
+              ? Optional.empty()
+              : inputs.members().findMemberThatRequiresPart(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");

@@ -21,12 +21,12 @@ public final class TrackPolicy {
   private final boolean witness;
   private final Duration deadline;
   private final NodeConfig.Gate gate;
-  private final BooleanSupplier outOfService;
+  private final BooleanSupplier maintenanceMode;
   private boolean replicaWritten;
   private @Nullable Long quorumLostNanos;
 
-  TrackPolicy(NodeConfig config, BooleanSupplier outOfService) {
-    this.outOfService = outOfService;
+  TrackPolicy(NodeConfig config, BooleanSupplier maintenanceMode) {
+    this.maintenanceMode = maintenanceMode;
     this.self = config.name();
     this.witness = config.witness();
     this.deadline = config.promotion().deadline();
@@ -37,7 +37,7 @@ public final class TrackPolicy {
   public record TrackValue(int value, String why) {}
 
   /** Records that the local replica was written to Pound and the kernel without a quorum. */
-  void onLastKnownWritten() {
+  void onLocalReplicaRestored() {
     replicaWritten = true;
   }
 
@@ -66,8 +66,8 @@ public final class TrackPolicy {
     if (witness) {
       return new TrackValue(TrackFile.NOT_READY, "a witness does not serve clients");
     }
-    if (outOfService.getAsBoolean()) {
-      return new TrackValue(TrackFile.KEEP_AWAY, "this member is in maintenance mode");
+    if (maintenanceMode.getAsBoolean()) {
+      return new TrackValue(TrackFile.FORCE_FAULT, "this member is in maintenance mode");
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
@@ -75,10 +75,10 @@ public final class TrackPolicy {
       replicaWritten = false;
     }
     replicaWritten |= view.verified();
-    boolean alone = !status.quorum();
+    boolean noQuorum = !status.quorum();
     quorumLostNanos =
-        !alone ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
-    if (alone && replicaWritten) {
+        !noQuorum ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
+    if (noQuorum && replicaWritten) {
       return new TrackValue(
           TrackFile.DEGRADED,
           "there is no quorum, but records were restored from the local replica");
@@ -98,7 +98,7 @@ public final class TrackPolicy {
             TrackFile.NOT_READY,
             "the quorum has been lost for longer than the promotion.deadline setting allows")
         : notReady(
-            alone
+            noQuorum
                 ? "there is no quorum, and no records were restored from the local replica"
                 : "another member is the leader");
   }
@@ -110,7 +110,7 @@ public final class TrackPolicy {
     /** Another member would lose fewer sessions or take over sooner. */
     BEHIND,
     /** Another member could serve clients that this member cannot serve. */
-    OUTDONE
+    SERVES_FEWER_CLIENTS
   }
 
   /**
@@ -121,7 +121,7 @@ public final class TrackPolicy {
    * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
    *     member. Such a leader does not take the VIP before the promotion deadline.
    */
-  TrackValue withReadiness(
+  TrackValue adjustForReadiness(
       TrackValue now,
       MemberReadiness own,
       Rank rank,
@@ -144,9 +144,9 @@ public final class TrackPolicy {
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }
-    if (rank == Rank.OUTDONE) {
+    if (rank == Rank.SERVES_FEWER_CLIENTS) {
       return new TrackValue(
-          TrackFile.OUTDONE, "another member can serve more clients; " + problems);
+          TrackFile.CANNOT_SERVE_ALL, "another member can serve more clients; " + problems);
     }
     return rank == Rank.BEHIND && adjusted.value() == TrackFile.NOT_READY
         ? new TrackValue(

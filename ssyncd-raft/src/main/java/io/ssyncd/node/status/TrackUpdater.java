@@ -49,18 +49,18 @@ public final class TrackUpdater {
   private final Supplier<MemberReadiness> readiness;
   private final LocalFeedRegistry feeds;
   private final SuccessorSelector successors;
-  private final LocalVipMonitor traffic;
+  private final LocalVipMonitor vipMonitor;
   private final ClusterMemberView members;
   private final BooleanSupplier uncommitted;
   private final LeadershipTransferCoordinator transfers;
   private final TableView table;
-  private final UnrestorableRecordsCheck unwritten;
+  private final UnrestorableRecordsCheck unrestorableRecords;
   private final TrackPolicy policy;
   private final String self;
   private final boolean vipFollowsLeader;
-  private final MaintenanceModeFlag outOfService;
+  private final MaintenanceModeFlag maintenanceMode;
   private final VipHold hold;
-  private final VipHolderHandover leadershipReturn;
+  private final VipHolderHandover vipHolderHandover;
   private volatile boolean holding;
   private volatile boolean stalled;
   private final @Nullable TrackFile track;
@@ -69,40 +69,40 @@ public final class TrackUpdater {
 
   public TrackUpdater(
       NodeConfig config,
-      MaintenanceModeFlag outOfService,
+      MaintenanceModeFlag maintenanceMode,
       ReplicatedLog raft,
       NodeLoop writer,
       Supplier<PromotionState.View> promotion,
       Supplier<MemberReadiness> readiness,
       LocalFeedRegistry feeds,
-      LocalVipMonitor traffic,
+      LocalVipMonitor vipMonitor,
       ClusterMemberView members,
       SuccessorSelector successors,
       BooleanSupplier uncommitted,
       LeadershipTransferCoordinator transfers,
       TableView table,
-      UnrestorableRecordsCheck unwritten,
-      VipHolderHandover leadershipReturn) {
+      UnrestorableRecordsCheck unrestorableRecords,
+      VipHolderHandover vipHolderHandover) {
     this.raft = raft;
     this.writer = writer;
     this.promotion = promotion;
     this.readiness = readiness;
     this.successors = successors;
     this.feeds = feeds;
-    this.traffic = traffic;
+    this.vipMonitor = vipMonitor;
     this.members = members;
     this.uncommitted = uncommitted;
     this.transfers = transfers;
     this.table = table;
-    this.unwritten = unwritten;
-    this.policy = new TrackPolicy(config, outOfService::isEnabled);
+    this.unrestorableRecords = unrestorableRecords;
+    this.policy = new TrackPolicy(config, maintenanceMode::isEnabled);
     this.self = config.name();
     this.vipFollowsLeader = config.promotion().drawsAddress();
-    this.outOfService = outOfService;
+    this.maintenanceMode = maintenanceMode;
     this.hold = new VipHold(config.promotion().deadline());
-    this.leadershipReturn = leadershipReturn;
+    this.vipHolderHandover = vipHolderHandover;
     int notReady = TrackFile.notReadyValue(config.promotion().gate());
-    IntSupplier atEnd = () -> outOfService.isEnabled() ? TrackFile.KEEP_AWAY : notReady;
+    IntSupplier atEnd = () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : notReady;
     this.track =
         config.promotion().trackFile().map(file -> new TrackFile(file, atEnd)).orElse(null);
   }
@@ -130,7 +130,7 @@ public final class TrackUpdater {
    * Overwrites any value left by an earlier process, and then rewrites the track file periodically.
    * Call before any other method.
    */
-  public void begin(Duration interval) {
+  public void start(Duration interval) {
     if (track != null) {
       updateTrack();
       awaitFirstWrite(CompletableFuture.runAsync(this::write, writer::execute));
@@ -160,8 +160,8 @@ public final class TrackUpdater {
    * Updates the track file after the local replica was written to Pound and the kernel without a
    * quorum.
    */
-  public void onLastKnownWritten() {
-    policy.onLastKnownWritten();
+  public void onLocalReplicaRestored() {
+    policy.onLocalReplicaRestored();
     updateTrack();
   }
 
@@ -177,8 +177,8 @@ public final class TrackUpdater {
             members.hasAnyServedWithoutQuorum(),
             nanos);
     MemberReadiness own = readiness.get();
-    boolean yielding = transfers.isHandoverImminent() && !traffic.vip().holdsVip();
-    now = policy.withReadiness(now, own, rank(own), yielding, view, nanos);
+    boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vip().holdsVip();
+    now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // The track file value 100 guarantees that no records are missing. The readiness check
@@ -190,12 +190,13 @@ public final class TrackUpdater {
               ? TrackPolicy.withCaveat(now, describeCaveat())
               : new TrackPolicy.TrackValue(TrackFile.DEGRADED, refused);
     }
-    if (vipFollowsLeader && !outOfService.isEnabled()) {
+    if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.KEEP_AWAY && traffic.isFaulted()) {
+      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isFaulted()) {
         now =
             new TrackPolicy.TrackValue(
-                TrackFile.OUTDONE, "this member is waiting for keepalived to leave FAULT state");
+                TrackFile.CANNOT_SERVE_ALL,
+                "this member is waiting for keepalived to leave FAULT state");
       }
     } else {
       holding = false;
@@ -208,12 +209,12 @@ public final class TrackUpdater {
     }
   }
 
-  private TrackPolicy.Rank rank(MemberReadiness own) {
+  private TrackPolicy.Rank rankAmongMembers(MemberReadiness own) {
     if (!vipFollowsLeader || own.problems().isEmpty()) {
       return TrackPolicy.Rank.BEST;
     }
     if (transfers.canOtherMemberServeMore()) {
-      return TrackPolicy.Rank.OUTDONE;
+      return TrackPolicy.Rank.SERVES_FEWER_CLIENTS;
     }
     return successors.hasCandidateWhere(other -> Ranking.isBetter(other, own))
         ? TrackPolicy.Rank.BEHIND
@@ -223,10 +224,10 @@ public final class TrackUpdater {
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
       TrackPolicy.TrackValue own, PromotionState.View view, long nanos) {
-    VipWatch vip = traffic.vip();
+    VipWatch vip = vipMonitor.vip();
     if (own.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (leadershipReturn.isPending(view, vip)) {
+      if (vipHolderHandover.isPending(view, vip)) {
         return new TrackPolicy.TrackValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
@@ -267,11 +268,11 @@ public final class TrackUpdater {
    * #isHoldingVip}, this also holds during an election.
    */
   public boolean claimsVip() {
-    return currentValue.value() >= TrackFile.DEGRADED && traffic.vip().mayBeHere();
+    return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vip().mayBeHere();
   }
 
   /** Returns the longest time for which this member keeps the VIP for the next leader. */
-  public Duration holdLimit() {
+  public Duration maxVipHoldTime() {
     return hold.limit();
   }
 
@@ -290,7 +291,9 @@ public final class TrackUpdater {
   private void write() {
     if (track != null) {
       track.write(
-          stalled ? Math.min(currentValue.value(), TrackFile.OUTDONE) : currentValue.value());
+          stalled
+              ? Math.min(currentValue.value(), TrackFile.CANNOT_SERVE_ALL)
+              : currentValue.value());
     }
   }
 
@@ -299,7 +302,7 @@ public final class TrackUpdater {
    * null if there is none, the cluster has records, or this host serves the clients.
    */
   private @Nullable String describePossibleServingMember() {
-    boolean served = traffic.vip().mayBeHere() || uncommitted.getAsBoolean();
+    boolean served = vipMonitor.vip().mayBeHere() || uncommitted.getAsBoolean();
     if (served || !table.counts().isEmpty()) {
       return null;
     }
@@ -318,11 +321,11 @@ public final class TrackUpdater {
   }
 
   private @Nullable String describeCaveat() {
-    String left = unwritten.describe();
+    String left = unrestorableRecords.describe();
     if (left != null) {
       return "this member does not restore " + left;
     }
-    return traffic.vip().isKnown() || !table.counts().isEmpty()
+    return vipMonitor.vip().isKnown() || !table.counts().isEmpty()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
             + " because promotion.vip is not set";

@@ -30,13 +30,15 @@ public final class HeartbeatFile {
    * Returns the heartbeat file next to the track file, or else next to the notify FIFO. Returns
    * empty on a witness or if neither is configured.
    */
-  public static Optional<HeartbeatFile> of(NodeConfig config) {
+  public static Optional<HeartbeatFile> fromConfig(NodeConfig config) {
     return config
         .promotion()
         .trackFile()
         .or(() -> config.promotion().following().notifyFifo())
-        .filter(beside -> !config.witness())
-        .map(beside -> new HeartbeatFile(beside.resolveSibling(beside.getFileName() + ".alive")));
+        .filter(neighbour -> !config.witness())
+        .map(
+            neighbour ->
+                new HeartbeatFile(neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
   }
 
   /** Records a heartbeat. If that fails, removes the file, which would otherwise report a hang. */
@@ -45,7 +47,7 @@ public final class HeartbeatFile {
       return;
     }
     try {
-      NumberFile.replace(file, uptime());
+      NumberFile.replace(file, readUptimeCentiseconds());
       failing = false;
     } catch (IOException e) {
       if (!failing) {
@@ -74,7 +76,7 @@ public final class HeartbeatFile {
    * Returns the host's uptime in hundredths of a second. The first field of /proc/uptime always has
    * two decimals.
    */
-  private static long uptime() throws IOException {
+  private static long readUptimeCentiseconds() throws IOException {
     String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
     return Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", ""));
   }

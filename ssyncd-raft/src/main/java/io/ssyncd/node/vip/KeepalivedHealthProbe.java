@@ -41,25 +41,25 @@ final class KeepalivedHealthProbe {
   }
 
   /** Returns why this host cannot take the VIP according to the last poll, or null. */
-  @Nullable String obstacle() {
+  @Nullable String vipUnavailableReason() {
     return obstacle;
   }
 
   void poll() {
     try {
-      obstacle = findObstacle();
+      obstacle = findVipUnavailableReason();
     } catch (IOException e) {
       obstacle = "the state of the network interfaces cannot be read: " + e.getMessage();
     }
   }
 
-  private @Nullable String findObstacle() throws IOException {
+  private @Nullable String findVipUnavailableReason() throws IOException {
     OptionalLong unread = host.unreadVrrpBytes();
     boolean running = unread.isPresent();
-    checkQueue(unread.orElse(0));
+    detectHangFromQueueSize(unread.orElse(0));
     expectsKeepalived |= running;
     for (InetAddress address : addresses) {
-      Optional<String> down = host.downInterface(address);
+      Optional<String> down = host.findDownInterface(address);
       if (down.isPresent()) {
         return "the VIP's interface " + down.get() + " is down";
       }
@@ -75,7 +75,7 @@ final class KeepalivedHealthProbe {
    * immediately, even in FAULT. A short, constant queue is harmless: a packet that reaches
    * keepalived's sending socket before its filter is attached stays there forever.
    */
-  private void checkQueue(long unreadBytes) {
+  private void detectHangFromQueueSize(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;
     hung = grew || (hung && unreadBytes == lastUnreadBytes) || unreadBytes >= LONG_QUEUE_BYTES;
     lastUnreadBytes = unreadBytes;

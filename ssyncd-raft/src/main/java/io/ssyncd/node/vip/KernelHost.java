@@ -28,7 +28,7 @@ final class KernelHost implements VipWatch.Host {
       Pattern.compile("(?m)^ *\\d+: [0-9A-F]+:00(?:70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+) ");
 
   @Override
-  public boolean has(InetAddress address) throws SocketException {
+  public boolean hasAddress(InetAddress address) throws SocketException {
     return NetworkInterface.getByInetAddress(address) != null;
   }
 
@@ -46,7 +46,7 @@ final class KernelHost implements VipWatch.Host {
   }
 
   @Override
-  public Optional<String> downInterface(InetAddress address) throws SocketException {
+  public Optional<String> findDownInterface(InetAddress address) throws SocketException {
     Optional<String> down = Optional.empty();
     for (NetworkInterface each : Collections.list(NetworkInterface.getNetworkInterfaces())) {
       if (each.getInterfaceAddresses().stream().anyMatch(own -> isOnSubnet(address, own))) {

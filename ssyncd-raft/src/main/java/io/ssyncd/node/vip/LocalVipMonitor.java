@@ -27,23 +27,23 @@ public final class LocalVipMonitor implements AutoCloseable {
   private static final Duration REPOLL_DELAY = Duration.ofMillis(50);
 
   private final VipWatch vip;
-  private final NodeLoop watch;
+  private final NodeLoop pollLoop;
   private final Runnable onVipMoved;
   private final @Nullable VrrpStateTracker states;
   private final @Nullable NotifyFifo fifo;
-  private final @Nullable KeepalivedHealthProbe obstacles;
+  private final @Nullable KeepalivedHealthProbe keepalivedProbe;
   private final VipRefusalDetector refusal;
   private volatile @Nullable String refusalReason;
 
   /**
-   * @param watch the thread that polls for the VIP
+   * @param pollLoop the thread that polls for the VIP
    * @param onVipMoved called on that thread when the VIP has arrived or left
    */
   public LocalVipMonitor(
-      NodeConfig config, VipWatch.Host host, NodeLoop watch, Runnable onVipMoved) {
+      NodeConfig config, VipWatch.Host host, NodeLoop pollLoop, Runnable onVipMoved) {
     NodeConfig.Following following = config.promotion().following();
     boolean readsNotifyFifo = following.notifyFifo().isPresent() && !config.witness();
-    this.watch = watch;
+    this.pollLoop = pollLoop;
     this.onVipMoved = onVipMoved;
     this.states = readsNotifyFifo ? new VrrpStateTracker(following.instances()) : null;
     this.fifo =
@@ -54,7 +54,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     boolean movesVip =
         !config.witness() && (readsNotifyFifo || config.promotion().trackFile().isPresent());
     List<InetAddress> addresses = config.promotion().vip();
-    this.obstacles =
+    this.keepalivedProbe =
         movesVip
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
@@ -67,10 +67,10 @@ public final class LocalVipMonitor implements AutoCloseable {
   /**
    * Polls for the VIP once on the calling thread, and starts reading keepalived's notifications.
    */
-  public void begin() {
+  public void start() {
     boolean unused = vip.poll();
     if (fifo != null) {
-      fifo.begin();
+      fifo.start();
     }
   }
 
@@ -85,8 +85,8 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param trackValue the value in keepalived's track file
    */
   public Readiness readiness(int trackValue) {
-    String obstacle = obstacles == null ? null : obstacles.obstacle();
-    String reason = refusal.reason(trackValue, obstacle, System.nanoTime());
+    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.vipUnavailableReason();
+    String reason = refusal.evaluateRefusalReason(trackValue, obstacle, System.nanoTime());
     refusalReason = reason;
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
   }
@@ -115,15 +115,15 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (vip.poll()) {
       onVipMoved.run();
     }
-    if (obstacles != null) {
-      obstacles.poll();
+    if (keepalivedProbe != null) {
+      keepalivedProbe.poll();
     }
   }
 
   private void onNotification(VrrpLine line) {
-    if (states != null && states.update(line)) {
-      watch.execute(this::poll);
-      var unused = watch.schedule(REPOLL_DELAY, this::poll);
+    if (states != null && states.applyNotification(line)) {
+      pollLoop.execute(this::poll);
+      var unused = pollLoop.schedule(REPOLL_DELAY, this::poll);
     }
   }
 
@@ -145,10 +145,10 @@ public final class LocalVipMonitor implements AutoCloseable {
    * configured.
    */
   public SortedMap<String, String> vrrpInstanceStates() {
-    SortedMap<String, String> words = new TreeMap<>();
+    SortedMap<String, String> stateNames = new TreeMap<>();
     Map<String, VrrpState> reportedStates = states == null ? Map.of() : states.statesByInstance();
-    reportedStates.forEach((name, state) -> words.put(name, state.name()));
-    return words;
+    reportedStates.forEach((name, state) -> stateNames.put(name, state.name()));
+    return stateNames;
   }
 
   /** Returns the number of keepalived notifications parsed successfully. */

@@ -57,7 +57,7 @@ final class NotifyFifo implements AutoCloseable {
     this.reader = Threads.newDaemon("ssyncd-keepalived-" + member, this::run);
   }
 
-  void begin() {
+  void start() {
     reader.start();
   }
 
@@ -117,7 +117,7 @@ final class NotifyFifo implements AutoCloseable {
       } catch (RuntimeException e) {
         log.error("Internal error while processing a keepalived notification from {}.", file, e);
       }
-      pause();
+      waitBeforeReopen();
     }
   }
 
@@ -188,7 +188,7 @@ final class NotifyFifo implements AutoCloseable {
     return closed;
   }
 
-  private synchronized void pause() {
+  private synchronized void waitBeforeReopen() {
     long until = System.nanoTime() + REOPEN_DELAY.toNanos();
     long left = REOPEN_DELAY.toMillis();
     while (!closed && left > 0) {

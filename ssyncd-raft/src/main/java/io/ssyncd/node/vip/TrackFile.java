@@ -51,10 +51,10 @@ public final class TrackFile {
    * The track value of a member that cannot serve some clients, which ranks it below all ordinary
    * followers.
    */
-  public static final int OUTDONE = -50;
+  public static final int CANNOT_SERVE_ALL = -50;
 
   /** The track value that puts keepalived into FAULT, so that this host never holds the VIP. */
-  public static final int KEEP_AWAY = -254;
+  public static final int FORCE_FAULT = -254;
 
   /**
    * A write that takes longer than this raises a warning, because keepalived then sees an outdated
@@ -98,7 +98,7 @@ public final class TrackFile {
    * the value puts keepalived into FAULT; otherwise the value is 0.
    */
   public static int notReadyValue(NodeConfig.Gate gate) {
-    return gate == NodeConfig.Gate.STRICT ? KEEP_AWAY : NOT_READY;
+    return gate == NodeConfig.Gate.STRICT ? FORCE_FAULT : NOT_READY;
   }
 
   public @Nullable Warning warning() {
@@ -134,14 +134,14 @@ public final class TrackFile {
       if (directory != null) {
         Files.createDirectories(directory);
       }
-      int end = valueAfterExit.getAsInt();
-      if (!Files.exists(stoppedFile) || stoppedFileValue != end) {
+      int exitValue = valueAfterExit.getAsInt();
+      if (!Files.exists(stoppedFile) || stoppedFileValue != exitValue) {
         if (Files.isSymbolicLink(stoppedFile) && Strangers.link(stoppedFile).isEmpty()) {
-          Files.writeString(stoppedFile, end + "\n", StandardCharsets.US_ASCII);
+          Files.writeString(stoppedFile, exitValue + "\n", StandardCharsets.US_ASCII);
         } else {
-          NumberFile.replace(stoppedFile, end);
+          NumberFile.replace(stoppedFile, exitValue);
         }
-        stoppedFileValue = end;
+        stoppedFileValue = exitValue;
       }
       boolean created = !Files.exists(file);
       NumberFile.replace(file, value);

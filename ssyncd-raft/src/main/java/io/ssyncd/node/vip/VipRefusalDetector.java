@@ -57,21 +57,22 @@ final class VipRefusalDetector {
    * @param trackValue the value in the track file
    * @param obstacle the result of {@link KeepalivedHealthProbe}
    */
-  @Nullable String reason(int trackValue, @Nullable String obstacle, long nowNanos) {
+  @Nullable String evaluateRefusalReason(int trackValue, @Nullable String obstacle, long nowNanos) {
     String stopped = states.areAllIn(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = obstacle != null ? obstacle : stopped;
-    boolean blocked = host.update(known != null, nowNanos);
-    boolean unexplained = known == null && trackValue > TrackFile.KEEP_AWAY;
+    boolean blocked = host.hasHeldLongEnough(known != null, nowNanos);
+    boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
     faulted =
-        fault.update(unexplained && states.areAllIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
+        fault.hasHeldLongEnough(
+            unexplained && states.areAllIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
     if (!usesPriority || !states.haveAllLowestPriority()) {
       lowestSeenNanos = null;
-    } else if (trackValue != TrackFile.OUTDONE) {
+    } else if (trackValue != TrackFile.CANNOT_SERVE_ALL) {
       lowestSeenNanos = nowNanos;
     }
     boolean isLowest =
         lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
-    boolean outranked = lowest.update(isLowest, nowNanos);
+    boolean outranked = lowest.hasHeldLongEnough(isLowest, nowNanos);
     if (blocked) {
       return known;
     }
@@ -95,7 +96,7 @@ final class VipRefusalDetector {
       this.minDuration = minDuration;
     }
 
-    boolean update(boolean holds, long nowNanos) {
+    boolean hasHeldLongEnough(boolean holds, long nowNanos) {
       long since = sinceNanos == null ? nowNanos : sinceNanos;
       sinceNanos = holds ? since : null;
       return holds && nowNanos - since >= minDuration.toNanos();

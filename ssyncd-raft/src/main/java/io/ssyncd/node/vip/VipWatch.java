@@ -39,7 +39,7 @@ public final class VipWatch {
   @FunctionalInterface
   public interface Host {
     /** Returns whether the address is assigned to one of this host's network interfaces. */
-    boolean has(InetAddress address) throws SocketException;
+    boolean hasAddress(InetAddress address) throws SocketException;
 
     /**
      * Returns the number of unread bytes in the VRRP sockets of a process such as keepalived; empty
@@ -53,7 +53,7 @@ public final class VipWatch {
      * Returns the name of an interface on the address's subnet if all interfaces on that subnet are
      * down, and empty otherwise.
      */
-    default Optional<String> downInterface(InetAddress address) throws SocketException {
+    default Optional<String> findDownInterface(InetAddress address) throws SocketException {
       return Optional.empty();
     }
 
@@ -139,7 +139,7 @@ public final class VipWatch {
     try {
       boolean now = false;
       for (InetAddress address : addresses) {
-        now |= host.has(address);
+        now |= host.hasAddress(address);
       }
       location = now ? Location.HERE : Location.ELSEWHERE;
       warning = null;

@@ -55,7 +55,7 @@ record VrrpLine(boolean group, String name, VrrpState state, int priority) {
               + MAX_NAME
               + " are allowed");
     }
-    VrrpState state = VrrpState.of(form.group(3));
+    VrrpState state = VrrpState.fromName(form.group(3));
     if (state == null) {
       throw new MalformedLineException("has the unknown VRRP state " + form.group(3));
     }

@@ -37,7 +37,7 @@ enum VrrpState {
   }
 
   /** Returns the state with the given name, or null if the name is unknown. */
-  static @Nullable VrrpState of(String word) {
+  static @Nullable VrrpState fromName(String word) {
     for (VrrpState state : values()) {
       if (state.name().equals(word.toUpperCase(Locale.ROOT))) {
         return state;

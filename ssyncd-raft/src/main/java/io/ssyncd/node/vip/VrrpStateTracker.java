@@ -68,7 +68,7 @@ final class VrrpStateTracker {
    *
    * @return whether the state of a monitored instance changed
    */
-  synchronized boolean update(VrrpLine line) {
+  synchronized boolean applyNotification(VrrpLine line) {
     if (line.group()
         || !monitoredInstances.isEmpty() && !monitoredInstances.contains(line.name())) {
       return false;

@@ -18,12 +18,12 @@ public final class Redaction {
    * Marks text that may identify a client, such as a record or a program's output. The result must
    * be the last part of its message.
    */
-  public static String quote(String data) {
+  public static String markPrivate(String data) {
     return MARKER + data.replace('\n', ' ');
   }
 
-  /** Returns one line without the data that {@link #quote} marked. */
-  public static String withoutQuote(String line) {
+  /** Returns one line without the data that {@link #markPrivate} marked. */
+  public static String stripPrivateText(String line) {
     int start = line.indexOf(MARKER);
     return start < 0 ? line : line.substring(0, start) + "(left out)";
   }
@@ -32,7 +32,7 @@ public final class Redaction {
    * Returns the version of a warning that may be shown without a password. The text of a private
    * warning is replaced entirely with the generic title from {@link WarningCatalogue}.
    */
-  public static Warning forPublic(Warning warning) {
+  public static Warning redactForStatusPage(Warning warning) {
     WarningCatalogue entry = WarningCatalogue.find(warning.code()).orElse(null);
     if (entry != null && entry.privacy() == Privacy.PUBLIC) {
       return warning;

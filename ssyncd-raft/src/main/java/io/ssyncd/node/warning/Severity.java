@@ -15,7 +15,7 @@ public enum Severity {
   CRITICAL;
 
   /** Returns the name in JSON and metrics. */
-  public String word() {
+  public String lowerCaseName() {
     return name().toLowerCase(Locale.ROOT);
   }
 

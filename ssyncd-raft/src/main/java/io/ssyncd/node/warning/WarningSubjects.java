@@ -14,7 +14,7 @@ public final class WarningSubjects {
    * Returns the subject of a warning about replicated records: {@code http FARM} for a Pound farm,
    * and otherwise the name of the record kind, such as {@code nft}.
    */
-  public static String of(Feed feed) {
+  public static String ofFeed(Feed feed) {
     return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
   }
 

@@ -76,7 +76,7 @@ public final class WarningsPage {
           appendRow(
               page,
               "`" + entry.code() + "`",
-              entry.severity().word() + ", " + privacy,
+              entry.severity().lowerCaseName() + ", " + privacy,
               entry.meaning(),
               entry.remedy());
         }

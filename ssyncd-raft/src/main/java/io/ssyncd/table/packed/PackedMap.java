@@ -32,7 +32,7 @@ public final class PackedMap {
 
   /** A hash function for encoded keys. */
   interface Hash {
-    long of(byte[] from, int offset, int length);
+    long hash(byte[] from, int offset, int length);
   }
 
   /**
@@ -84,7 +84,7 @@ public final class PackedMap {
    */
   public boolean put(byte[] record, int length, RemovalListener removalListener) {
     int keyLength = keyPrefixBytes + 1 + (record[keyPrefixBytes] & 0xFF);
-    int keyHash = (int) hash.of(record, 0, keyLength);
+    int keyHash = (int) hash.hash(record, 0, keyLength);
     int segmentIndex = segmentIndex(keyHash);
     byte[] segment = segments[segmentIndex];
     int found = PackedSegment.find(segment, keyHash, record, keyLength);
@@ -95,7 +95,7 @@ public final class PackedMap {
     } else if (PackedSegment.recordEquals(segment, found, record, length)) {
       return false;
     } else {
-      int before = PackedSegment.length(segment, found);
+      int before = PackedSegment.recordLength(segment, found);
       removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), before);
       segments[segmentIndex] = PackedSegment.replace(copyIfShared(segment), found, record, length);
       bytes += length - before;
@@ -111,14 +111,14 @@ public final class PackedMap {
    * @return whether the record existed
    */
   public boolean remove(byte[] key, RemovalListener removalListener) {
-    int keyHash = (int) hash.of(key, 0, key.length);
+    int keyHash = (int) hash.hash(key, 0, key.length);
     int segmentIndex = segmentIndex(keyHash);
     byte[] segment = segments[segmentIndex];
     int found = PackedSegment.find(segment, keyHash, key, key.length);
     if (found < 0) {
       return false;
     }
-    int length = PackedSegment.length(segment, found);
+    int length = PackedSegment.recordLength(segment, found);
     removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), length);
     segments[segmentIndex] = PackedSegment.remove(copyIfShared(segment), found);
     size--;
@@ -129,7 +129,7 @@ public final class PackedMap {
 
   /** Returns the record with the given key, decoded by {@code reader}, or null if there is none. */
   public <T> @Nullable T get(byte[] key, Reader<T> reader) {
-    int keyHash = (int) hash.of(key, 0, key.length);
+    int keyHash = (int) hash.hash(key, 0, key.length);
     byte[] segment = segments[segmentIndex(keyHash)];
     int found = PackedSegment.find(segment, keyHash, key, key.length);
     return found < 0
@@ -137,7 +137,7 @@ public final class PackedMap {
         : reader.read(
             segment,
             PackedSegment.recordOffset(segment, found),
-            PackedSegment.length(segment, found));
+            PackedSegment.recordLength(segment, found));
   }
 
   /**
@@ -172,22 +172,22 @@ public final class PackedMap {
    */
   private void resize() {
     if (bytes > (long) segmentCount * SEGMENT_BYTES && segmentCount < size) {
-      split();
+      splitNextSegment();
     } else if (bytes < (long) segmentCount * (SEGMENT_BYTES / 2) && segmentCount > 1) {
-      merge();
+      mergeLastSegment();
     }
   }
 
-  private void split() {
+  private void splitNextSegment() {
     int half = Integer.highestOneBit(segmentCount);
     byte[] from = segments[segmentCount - half];
-    int records = PackedSegment.count(from);
+    int records = PackedSegment.recordCount(from);
     int movedRecords = 0;
     int movedBytes = 0;
     for (int i = 0; i < records; i++) {
-      if ((PackedSegment.hash(from, i) & half) != 0) {
+      if ((PackedSegment.keyHashAt(from, i) & half) != 0) {
         movedRecords++;
-        movedBytes += PackedSegment.length(from, i);
+        movedBytes += PackedSegment.recordLength(from, i);
       }
     }
     byte[] newSegment = PackedSegment.allocate(viewGeneration.get(), movedRecords, movedBytes);
@@ -197,7 +197,7 @@ public final class PackedMap {
             records - movedRecords,
             PackedSegment.usedBytes(from) - movedBytes);
     for (int i = 0; i < records; i++) {
-      if ((PackedSegment.hash(from, i) & half) != 0) {
+      if ((PackedSegment.keyHashAt(from, i) & half) != 0) {
         newSegment = copyRecord(from, i, newSegment);
       } else {
         keptSegment = copyRecord(from, i, keptSegment);
@@ -210,11 +210,11 @@ public final class PackedMap {
     segments[segmentCount++] = newSegment;
   }
 
-  private void merge() {
+  private void mergeLastSegment() {
     byte[] from = segments[--segmentCount];
     int segmentIndex = segmentCount - Integer.highestOneBit(segmentCount);
     byte[] to = copyIfShared(segments[segmentIndex]);
-    for (int i = 0; i < PackedSegment.count(from); i++) {
+    for (int i = 0; i < PackedSegment.recordCount(from); i++) {
       to = copyRecord(from, i, to);
     }
     segments[segmentIndex] = to;
@@ -227,6 +227,10 @@ public final class PackedMap {
   private static byte[] copyRecord(byte[] from, int record, byte[] to) {
     int offset = PackedSegment.recordOffset(from, record);
     return PackedSegment.add(
-        to, PackedSegment.hash(from, record), from, offset, PackedSegment.length(from, record));
+        to,
+        PackedSegment.keyHashAt(from, record),
+        from,
+        offset,
+        PackedSegment.recordLength(from, record));
   }
 }

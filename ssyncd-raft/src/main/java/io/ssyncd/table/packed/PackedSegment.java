@@ -59,12 +59,12 @@ final class PackedSegment {
     return copy;
   }
 
-  static int count(byte[] segment) {
+  static int recordCount(byte[] segment) {
     return (int) INT.get(segment, COUNT_AT);
   }
 
   /** Returns the low 32 bits of the hash of a record's key. */
-  static int hash(byte[] segment, int recordIndex) {
+  static int keyHashAt(byte[] segment, int recordIndex) {
     return (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
   }
 
@@ -83,20 +83,20 @@ final class PackedSegment {
     return segment.length - distanceFromEnd(segment, recordIndex);
   }
 
-  static int length(byte[] segment, int recordIndex) {
+  static int recordLength(byte[] segment, int recordIndex) {
     return distanceFromEnd(segment, recordIndex) - distanceFromEnd(segment, recordIndex - 1);
   }
 
   /** Returns the total length of the records, excluding the header and the slots. */
   static int usedBytes(byte[] segment) {
-    return distanceFromEnd(segment, count(segment) - 1);
+    return distanceFromEnd(segment, recordCount(segment) - 1);
   }
 
   /** Returns the index of the record with the given key, or -1 if there is none. */
   static int find(byte[] segment, int hash, byte[] key, int keyLength) {
-    int count = count(segment);
+    int count = recordCount(segment);
     for (int i = 0; i < count; i++) {
-      if (hash(segment, i) == hash && beginsWith(segment, i, key, keyLength)) {
+      if (keyHashAt(segment, i) == hash && beginsWith(segment, i, key, keyLength)) {
         return i;
       }
     }
@@ -105,17 +105,17 @@ final class PackedSegment {
 
   private static boolean beginsWith(byte[] segment, int recordIndex, byte[] key, int keyLength) {
     int at = recordOffset(segment, recordIndex);
-    return length(segment, recordIndex) >= keyLength
+    return recordLength(segment, recordIndex) >= keyLength
         && Arrays.equals(segment, at, at + keyLength, key, 0, keyLength);
   }
 
   static boolean recordEquals(byte[] segment, int recordIndex, byte[] other, int length) {
-    return length(segment, recordIndex) == length
+    return recordLength(segment, recordIndex) == length
         && beginsWith(segment, recordIndex, other, length);
   }
 
   static byte[] add(byte[] segment, int hash, byte[] from, int at, int length) {
-    int count = count(segment);
+    int count = recordCount(segment);
     int end = usedBytes(segment) + length;
     byte[] to = resizeToFit(segment, count + 1, end);
     writeSlot(to, count, hash, end);
@@ -125,19 +125,19 @@ final class PackedSegment {
   }
 
   static byte[] replace(byte[] segment, int recordIndex, byte[] by, int length) {
-    int growthBytes = length - length(segment, recordIndex);
+    int growthBytes = length - recordLength(segment, recordIndex);
     byte[] to =
         growthBytes > 0
-            ? resizeToFit(segment, count(segment), usedBytes(segment) + growthBytes)
+            ? resizeToFit(segment, recordCount(segment), usedBytes(segment) + growthBytes)
             : segment;
     resizeRecord(to, recordIndex, growthBytes);
     System.arraycopy(by, 0, to, recordOffset(to, recordIndex), length);
-    return growthBytes < 0 ? resizeToFit(to, count(to), usedBytes(to)) : to;
+    return growthBytes < 0 ? resizeToFit(to, recordCount(to), usedBytes(to)) : to;
   }
 
   static byte[] remove(byte[] segment, int recordIndex) {
-    resizeRecord(segment, recordIndex, -length(segment, recordIndex));
-    int count = count(segment) - 1;
+    resizeRecord(segment, recordIndex, -recordLength(segment, recordIndex));
+    int count = recordCount(segment) - 1;
     int slot = SLOTS_AT + recordIndex * SLOT_BYTES;
     System.arraycopy(segment, slot + SLOT_BYTES, segment, slot, (count - recordIndex) * SLOT_BYTES);
     INT.set(segment, COUNT_AT, count);
@@ -153,8 +153,8 @@ final class PackedSegment {
       int first = segment.length - usedBytes(segment);
       System.arraycopy(
           segment, first, segment, first - by, recordOffset(segment, recordIndex) - first);
-      for (int i = recordIndex; i < count(segment); i++) {
-        writeSlot(segment, i, hash(segment, i), distanceFromEnd(segment, i) + by);
+      for (int i = recordIndex; i < recordCount(segment); i++) {
+        writeSlot(segment, i, keyHashAt(segment, i), distanceFromEnd(segment, i) + by);
       }
     }
   }
@@ -169,7 +169,7 @@ final class PackedSegment {
       return segment;
     }
     byte[] sized = new byte[withSpareCapacity(needed)];
-    System.arraycopy(segment, 0, sized, 0, SLOTS_AT + count(segment) * SLOT_BYTES);
+    System.arraycopy(segment, 0, sized, 0, SLOTS_AT + recordCount(segment) * SLOT_BYTES);
     int used = usedBytes(segment);
     System.arraycopy(segment, segment.length - used, sized, sized.length - used, used);
     return sized;

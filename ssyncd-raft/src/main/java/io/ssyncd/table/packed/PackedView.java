@@ -56,7 +56,7 @@ public final class PackedView {
   private int[] computeStartIndexes() {
     int[] starts = new int[segments.length];
     for (int i = 1; i < starts.length; i++) {
-      starts[i] = starts[i - 1] + PackedSegment.count(segments[i - 1]);
+      starts[i] = starts[i - 1] + PackedSegment.recordCount(segments[i - 1]);
     }
     return starts;
   }
@@ -74,7 +74,7 @@ public final class PackedView {
     /** Advances to the next record, and returns false if there is none. */
     public boolean next() {
       record++;
-      while (segment < segments.length && record == PackedSegment.count(segments[segment])) {
+      while (segment < segments.length && record == PackedSegment.recordCount(segments[segment])) {
         segment++;
         record = 0;
       }
@@ -93,7 +93,7 @@ public final class PackedView {
 
     /** Returns the length of the current record in bytes. */
     public int length() {
-      return PackedSegment.length(segments[segment], record);
+      return PackedSegment.recordLength(segments[segment], record);
     }
   }
 }

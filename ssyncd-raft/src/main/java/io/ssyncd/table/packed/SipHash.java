@@ -30,7 +30,7 @@ final class SipHash implements PackedMap.Hash {
   }
 
   @Override
-  public long of(byte[] from, int offset, int length) {
+  public long hash(byte[] from, int offset, int length) {
     long v0 = k0 ^ 0x736F_6D65_7073_6575L;
     long v1 = k1 ^ 0x646F_7261_6E64_6F6DL;
     long v2 = k0 ^ 0x6C79_6765_6E65_7261L;

@@ -48,13 +48,13 @@ class AckLedgerTest {
   }
 
   private void assertAppendedAndSynced(
-      StandaloneRaftServer c, AppendResponse answer, long lastIndex) throws Exception {
-    assertThat(answer.succeeded()).isTrue();
-    c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
-    assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(lastIndex);
+      StandaloneRaftServer server, AppendResponse response, long lastIndex) throws Exception {
+    assertThat(response.succeeded()).isTrue();
+    server.syncer.whenSynced().get(5, TimeUnit.SECONDS);
+    assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(lastIndex);
   }
 
-  private void flip(String file, long at) throws Exception {
+  private void flipBit(String file, long at) throws Exception {
     try (RandomAccessFile open = new RandomAccessFile(directory.resolve(file).toFile(), "rw")) {
       open.seek(at);
       int was = open.read();
@@ -69,12 +69,12 @@ class AckLedgerTest {
 
   @Test
   void refusesToStartWhenLogIsShorterThanAcknowledgedIndex() throws Exception {
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
-      assertThat(c.ledgers.acks().index()).isEqualTo(100);
-      assertThat(c.ledgers.acks().term()).isEqualTo(2);
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 100)), 100);
+      assertThat(server.ledgers.acks().index()).isEqualTo(100);
+      assertThat(server.ledgers.acks().term()).isEqualTo(2);
     }
-    flip("ssyncd-1.log", 600);
+    flipBit("ssyncd-1.log", 600);
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(this::open)
         .withMessageContainingAll("index 100", "term 2")
@@ -86,24 +86,24 @@ class AckLedgerTest {
   @Test
   void truncatesUnacknowledgedTornTail() throws Exception {
     long end;
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 100)), 100);
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 100)), 100);
       // These ten entries are written but not synced, so they do not count as acknowledged.
-      assertThat(c.append("A", 2, 100, 2, entries(2, 10)).lastLogIndex()).isEqualTo(110);
-      assertThat(c.ledgers.acks().index()).isEqualTo(100);
+      assertThat(server.append("A", 2, 100, 2, entries(2, 10)).lastLogIndex()).isEqualTo(110);
+      assertThat(server.ledgers.acks().index()).isEqualTo(100);
       end = new java.io.File(directory.toFile(), "ssyncd-1.log").length();
       assertThat(end).isEqualTo(AtomixTuning.MIN_SEGMENT_BYTES);
     }
     long entryBytes = entryBytes();
-    flip("ssyncd-1.log", 64 + 104 * entryBytes + 12);
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(104);
+    flipBit("ssyncd-1.log", 64 + 104 * entryBytes + 12);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(104);
       // The entries after the torn one are intact and as large as the new entry, so they could be
       // mistaken for its successors.
-      assertAppendedAndSynced(c, c.append("A", 2, 104, 2, entries(2, 1)), 105);
+      assertAppendedAndSynced(server, server.append("A", 2, 104, 2, entries(2, 1)), 105);
     }
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(105);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(105);
     }
   }
 
@@ -121,27 +121,27 @@ class AckLedgerTest {
    */
   @Test
   void truncatedEntriesDoNotReappearAfterRestart() throws Exception {
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      assertAppendedAndSynced(c, c.append("B", 3, 5, 2, entries(3, 1)), 6);
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
+      assertAppendedAndSynced(server, server.append("B", 3, 5, 2, entries(3, 1)), 6);
     }
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(6);
-      assertThat(c.context.getLogWriter().getLastEntry().entry().term()).isEqualTo(3);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(6);
+      assertThat(server.context.getLogWriter().getLastEntry().entry().term()).isEqualTo(3);
     }
   }
 
   @Test
   void lowersAcknowledgedIndexBeforeTruncatingLog() throws Exception {
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      assertThat(c.ledgers.acks().index()).isEqualTo(10);
-      c.append("B", 3, 5, 2, entries(3, 1));
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
+      assertThat(server.ledgers.acks().index()).isEqualTo(10);
+      server.append("B", 3, 5, 2, entries(3, 1));
       // The log is already truncated to index 5, but the new entry is not synced yet.
-      assertThat(c.ledgers.acks().index()).isEqualTo(5);
-      c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
-      assertThat(c.ledgers.acks().index()).isEqualTo(6);
-      assertThat(c.ledgers.acks().term()).isEqualTo(3);
+      assertThat(server.ledgers.acks().index()).isEqualTo(5);
+      server.syncer.whenSynced().get(5, TimeUnit.SECONDS);
+      assertThat(server.ledgers.acks().index()).isEqualTo(6);
+      assertThat(server.ledgers.acks().term()).isEqualTo(3);
     }
     open().close();
   }
@@ -149,16 +149,17 @@ class AckLedgerTest {
   /** A follower that receives a snapshot restarts its log after the snapshot's index. */
   @Test
   void aLogMayBeginAfterASnapshot() throws Exception {
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(5_000, new WallClockTimestamp());
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
+      Snapshot snapshot =
+          server.context.getSnapshotStore().newSnapshot(5_000, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
-      assertAppendedAndSynced(c, c.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
-      assertThat(c.ledgers.acks().index()).isEqualTo(5_003);
+      assertAppendedAndSynced(server, server.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
+      assertThat(server.ledgers.acks().index()).isEqualTo(5_003);
     }
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(5_003);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(5_003);
     }
   }
 
@@ -168,35 +169,40 @@ class AckLedgerTest {
    */
   @Test
   void startsFromSnapshotAfterPowerLossDuringLogReset() throws Exception {
-    try (StandaloneRaftServer c = open()) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      writeEmptySnapshot(c, 5_000);
-      assertThat(c.append("A", 2, 5_000, 0, entries(2, 3)).succeeded()).isTrue();
+    try (StandaloneRaftServer server = open()) {
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
+      writeEmptySnapshot(server, 5_000);
+      assertThat(server.append("A", 2, 5_000, 0, entries(2, 3)).succeeded()).isTrue();
     }
     Path log = directory.resolve("ssyncd-1.log");
     Files.write(log, new byte[(int) Files.size(log)]);
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isZero();
-      assertThat(c.context.getSnapshotStore().getCurrentSnapshot().index()).isEqualTo(5_000);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isZero();
+      assertThat(server.context.getSnapshotStore().getCurrentSnapshot().index()).isEqualTo(5_000);
       // The member must not stand for election, nor vote for a candidate whose log ends before the
       // snapshot (Raft paper, section 5.4.1).
-      ElectionEligibility standing =
+      ElectionEligibility eligibility =
           new ElectionEligibility(
-              c.context,
-              new ConfigurationTracker(c.config, c.context),
-              new LostLogGuard(c.config),
+              server.context,
+              new ConfigurationTracker(server.config, server.context),
+              new LostLogGuard(server.config),
               () -> false,
-              new CommitIndexNotifier(c.context, c.context.getProtocol()::append),
+              new CommitIndexNotifier(server.context, server.context.getProtocol()::append),
               new LastContactTracker());
-      assertThat(standing.callOnRaftThread(standing::mayStandForElection).get(5, TimeUnit.SECONDS))
+      assertThat(
+              eligibility
+                  .callOnRaftThread(eligibility::mayStandForElection)
+                  .get(5, TimeUnit.SECONDS))
           .isFalse();
-      assertThat(standing.mayVoteFor(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS)).isFalse();
-      assertThat(standing.mayVoteFor(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();
+      assertThat(eligibility.mayVoteFor(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS))
+          .isFalse();
+      assertThat(eligibility.mayVoteFor(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();
     }
   }
 
-  private static void writeEmptySnapshot(StandaloneRaftServer c, long index) {
-    Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
+  private static void writeEmptySnapshot(StandaloneRaftServer server, long index) {
+    Snapshot snapshot =
+        server.context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
     snapshot.openWriter().close();
     snapshot.complete();
   }
@@ -210,18 +216,18 @@ class AckLedgerTest {
     Path log = directory.resolve("ssyncd-1.log");
     AtomicReference<byte[]> synced = new AtomicReference<>(new byte[0]);
     byte[] written;
-    try (StandaloneRaftServer c =
+    try (StandaloneRaftServer server =
         new StandaloneRaftServer(directory, NEVER, () -> synced.set(Files.readAllBytes(log)))) {
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 10)), 10);
-      assertThat(c.append("B", 3, 5, 2, entries(3, 1)).succeeded()).isTrue();
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
+      assertThat(server.append("B", 3, 5, 2, entries(3, 1)).succeeded()).isTrue();
       written = Files.readAllBytes(log);
     }
     int entryBytes = (int) entryBytes();
     byte[] left = synced.get();
     System.arraycopy(written, 0, left, 0, 64 + 6 * entryBytes);
     Files.write(log, left);
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(6);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(6);
     }
   }
 
@@ -232,41 +238,42 @@ class AckLedgerTest {
   void deletesCompactedSegmentThatReappears() throws Exception {
     Path first = directory.resolve("ssyncd-1.log");
     byte[] content;
-    try (StandaloneRaftServer c = open()) {
+    try (StandaloneRaftServer server = open()) {
       for (int round = 0; round < 80; round++) {
         long before = round * 2_000L;
-        c.append("A", 2, before, before == 0 ? 0 : 2, entries(2, 2_000));
+        server.append("A", 2, before, before == 0 ? 0 : 2, entries(2, 2_000));
       }
-      assertAppendedAndSynced(c, c.append("A", 2, 160_000, 2, entries(2, 1)), 160_001);
+      assertAppendedAndSynced(server, server.append("A", 2, 160_000, 2, entries(2, 1)), 160_001);
       assertThat(directory.resolve("ssyncd-3.log")).exists();
       content = Files.readAllBytes(first);
-      writeEmptySnapshot(c, 160_001);
-      new ServerThread(c.context)
-          .runAndWait(() -> c.context.getLog().compact(160_001), Duration.ofSeconds(10));
+      writeEmptySnapshot(server, 160_001);
+      new ServerThread(server.context)
+          .runAndWait(() -> server.context.getLog().compact(160_001), Duration.ofSeconds(10));
       assertThat(first).doesNotExist();
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }
     Files.write(first, content);
-    try (StandaloneRaftServer c = open()) {
+    try (StandaloneRaftServer server = open()) {
       assertThat(first).doesNotExist();
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(160_001);
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(160_001);
     }
   }
 
   @Test
   void keepsCommittedEntriesWhenLeaderResendsItsLog() throws Exception {
-    try (StandaloneRaftServer c = open()) {
+    try (StandaloneRaftServer server = open()) {
       String file = "ssyncd-1.log";
-      assertAppendedAndSynced(c, c.append("A", 2, 0, 0, entries(2, 5)), 5);
-      Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(5, new WallClockTimestamp());
+      assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 5)), 5);
+      Snapshot snapshot =
+          server.context.getSnapshotStore().newSnapshot(5, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
       // A previous term of 0 means that the leader's log starts at index 6, right after the
       // snapshot.
-      assertAppendedAndSynced(c, c.append("A", 2, 5, 0, entries(2, 10)), 15);
-      assertAppendedAndSynced(c, c.append("A", 2, 15, 2, entries(2, 1), 12), 16);
-      assertAppendedAndSynced(c, c.append("B", 3, 7, 0, entries(2, 1)), 16);
-      assertThat(c.ledgers.acks().index()).isEqualTo(16);
+      assertAppendedAndSynced(server, server.append("A", 2, 5, 0, entries(2, 10)), 15);
+      assertAppendedAndSynced(server, server.append("A", 2, 15, 2, entries(2, 1), 12), 16);
+      assertAppendedAndSynced(server, server.append("B", 3, 7, 0, entries(2, 1)), 16);
+      assertThat(server.ledgers.acks().index()).isEqualTo(16);
       assertThat(directory.resolve(file)).exists();
     }
   }
@@ -274,20 +281,20 @@ class AckLedgerTest {
   @Test
   void rollsOverToNewSegmentAndDeletesItOnTruncation() throws Exception {
     int perRound = 2_000;
-    try (StandaloneRaftServer c = open()) {
+    try (StandaloneRaftServer server = open()) {
       for (int round = 0; round < 30; round++) {
         long before = (long) round * perRound;
-        c.append("A", 2, before, before == 0 ? 0 : 2, entries(2, perRound));
+        server.append("A", 2, before, before == 0 ? 0 : 2, entries(2, perRound));
       }
       assertAppendedAndSynced(
-          c, c.append("A", 2, 30L * perRound, 2, entries(2, 1)), 30L * perRound + 1);
+          server, server.append("A", 2, 30L * perRound, 2, entries(2, 1)), 30L * perRound + 1);
       assertThat(directory.resolve("ssyncd-2.log")).exists();
       // This conflicting entry truncates the log, which deletes the newest segment.
-      assertAppendedAndSynced(c, c.append("B", 3, 100, 2, entries(3, 1)), 101);
+      assertAppendedAndSynced(server, server.append("B", 3, 100, 2, entries(3, 1)), 101);
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }
-    try (StandaloneRaftServer c = open()) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(101);
+    try (StandaloneRaftServer server = open()) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(101);
     }
   }
 }

@@ -252,20 +252,20 @@ class AtomixGuardsTest {
       cluster.start("m1");
       cluster.start("m2");
       cluster.leader().propose("one");
-      AtomixLog stranger =
+      AtomixLog foreignMember =
           new AtomixLog(cluster.config("m3", "elsewhere"), AtomixLogTest.SMALL, network, null);
       RecordingMachine machine = new RecordingMachine();
-      stranger.start(machine, new RecordingListener());
+      foreignMember.start(machine, new RecordingListener());
       try {
         for (int i = 0; i < 20; i++) {
           cluster.leader().propose("entry " + i);
         }
-        LogStatus status = stranger.status();
+        LogStatus status = foreignMember.status();
         assertThat(status.quorum()).isFalse();
         assertThat(status.role()).isEqualTo(Role.CANDIDATE);
         assertThat(machine.size()).isZero();
       } finally {
-        stranger.abort();
+        foreignMember.abort();
       }
       // With the correct cluster name, m3 is accepted.
       cluster.start("m3");
@@ -313,7 +313,7 @@ class AtomixGuardsTest {
   @Tag("long")
   @Test
   void replacesClientSessionThatExpiredDuringPartition() throws Exception {
-    AtomixTuning hasty =
+    AtomixTuning shortTimeouts =
         new AtomixTuning(
             AtomixTuning.MIN_SEGMENT_BYTES,
             4L * AtomixTuning.MIN_SEGMENT_BYTES,
@@ -326,7 +326,7 @@ class AtomixGuardsTest {
         new LogCluster(
                 directory,
                 3,
-                config -> new AtomixLog(config, hasty, network, null),
+                config -> new AtomixLog(config, shortTimeouts, network, null),
                 log -> ((AtomixLog) log).abort())
             .startAll()) {
       Node cut = cluster.followers().get(0);
@@ -351,7 +351,7 @@ class AtomixGuardsTest {
       Node old = cluster.leader();
       old.propose("before");
       network.isolate(old.name(), cluster.names());
-      var doubtful = old.proposeAsync("of the old leader");
+      var uncertainProposal = old.proposeAsync("of the old leader");
       await().atMost(Duration.ofSeconds(5)).until(() -> !old.log().status().quorum());
       Node next =
           await()
@@ -368,13 +368,13 @@ class AtomixGuardsTest {
       await().atMost(LogCluster.TIMEOUT).until(() -> old.log().status().quorum());
       assertThat(next.log().status().leader()).isEqualTo(old.log().status().leader());
       cluster.leader().propose("after");
-      await().atMost(LogCluster.TIMEOUT).until(doubtful::isDone);
+      await().atMost(LogCluster.TIMEOUT).until(uncertainProposal::isDone);
       cluster.awaitConvergence();
       // The isolated leader's proposal may or may not be committed. If the proposal succeeded, its
       // entry must be in the log.
       List<String> entries = next.machine().entries();
       assertThat(entries).contains("before", "of the new one", "after");
-      if (!doubtful.isCompletedExceptionally()) {
+      if (!uncertainProposal.isCompletedExceptionally()) {
         assertThat(entries).contains("of the old leader");
       }
     }
@@ -430,7 +430,7 @@ class AtomixGuardsTest {
             .withEntries(Collections.emptyList())
             .withCommitIndex(20)
             .build();
-    byte[] answer =
+    byte[] response =
         fakeLeader
             .sendRequest(
                 member,
@@ -438,7 +438,7 @@ class AtomixGuardsTest {
                 WireFormat.serializer().encode(request),
                 Duration.ofSeconds(1))
             .get(2, TimeUnit.SECONDS);
-    return WireFormat.serializer().decode(answer);
+    return WireFormat.serializer().decode(response);
   }
 
   @Test

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 @Tag("long")
 class AtomixMembersTest extends MembersContract {
-  @TempDir Path own;
+  @TempDir Path clusterDirectory;
 
   private final FaultyNetwork network = new FaultyNetwork();
 
@@ -60,19 +60,20 @@ class AtomixMembersTest extends MembersContract {
   @Tag("long")
   @Test
   void wipedMemberDoesNotVoteForCandidateMissingCommittedEntries() throws Exception {
-    try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
+    try (LogCluster cluster =
+        new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       Node leader = cluster.leader();
       String behind = cluster.followers().get(0).name();
-      String forgetful = cluster.followers().get(1).name();
+      String wipedMember = cluster.followers().get(1).name();
       leader.propose("one");
       cluster.awaitConvergence();
       network.isolate(behind, cluster.names());
       leader.propose("two");
       cluster.kill(leader.name());
-      cluster.kill(forgetful);
-      cluster.wipe(forgetful);
+      cluster.kill(wipedMember);
+      cluster.wipe(wipedMember);
       network.heal();
-      Node back = cluster.start(forgetful);
+      Node back = cluster.start(wipedMember);
       await().atMost(LogCluster.TIMEOUT).until(() -> back.log().outside() != null);
       assertThat(back.log().outside()).contains("lost its Raft log").contains(leader.name());
       assertThatThrownBy(() -> cluster.node(behind).propose("three"))
@@ -89,16 +90,17 @@ class AtomixMembersTest extends MembersContract {
 
   @Test
   void wipedMemberOfTwoMemberClusterCatchesUp() throws Exception {
-    try (LogCluster cluster = new LogCluster(own, 2, this::create, this::kill).startAll()) {
+    try (LogCluster cluster =
+        new LogCluster(clusterDirectory, 2, this::create, this::kill).startAll()) {
       cluster.leader().propose("one");
       cluster.awaitConvergence();
-      String forgetful = cluster.followers().get(0).name();
-      cluster.kill(forgetful);
-      cluster.wipe(forgetful);
+      String wipedMember = cluster.followers().get(0).name();
+      cluster.kill(wipedMember);
+      cluster.wipe(wipedMember);
       await()
           .atMost(LogCluster.TIMEOUT)
           .until(() -> cluster.all().stream().noneMatch(node -> node.log().status().quorum()));
-      Node back = cluster.start(forgetful);
+      Node back = cluster.start(wipedMember);
       cluster.leader().propose("two");
       cluster.awaitConvergence();
       assertThat(back.machine().entries()).containsExactly("one", "two");
@@ -108,9 +110,10 @@ class AtomixMembersTest extends MembersContract {
   /** A process that knows the cluster name but was never added as a member is rejected. */
   @Test
   void knowingClusterNameDoesNotMakeOutsiderAVoter() throws Exception {
-    try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
-      LogConfig stranger = cluster.newMemberConfig("mallory", "m1", "m2", "m3");
-      AtomixLog log = new AtomixLog(stranger, AtomixLogTest.SMALL, network, null);
+    try (LogCluster cluster =
+        new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
+      LogConfig outsiderConfig = cluster.newMemberConfig("mallory", "m1", "m2", "m3");
+      AtomixLog log = new AtomixLog(outsiderConfig, AtomixLogTest.SMALL, network, null);
       log.start(new io.ssyncd.log.RecordingMachine(), new io.ssyncd.log.RecordingListener());
       try {
         await().atMost(LogCluster.TIMEOUT).until(() -> log.outside() != null);
@@ -134,7 +137,8 @@ class AtomixMembersTest extends MembersContract {
   @Tag("long")
   @Test
   void quorumAfterRestartUsesLatestMembership() throws Exception {
-    try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
+    try (LogCluster cluster =
+        new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       LogConfig newcomer = cluster.newMemberConfig("m4", "m1");
       cluster.leader().log().addMember("m4", newcomer.self()).get();
       cluster.start(newcomer);
@@ -169,12 +173,13 @@ class AtomixMembersTest extends MembersContract {
    */
   @Test
   void rollsBackMembershipChangeUnknownToNewLeader() throws Exception {
-    try (LogCluster cluster = new LogCluster(own, 3, this::create, this::kill).startAll()) {
+    try (LogCluster cluster =
+        new LogCluster(clusterDirectory, 3, this::create, this::kill).startAll()) {
       cluster.leader().propose("one");
       cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
-      Transport ghost = fakeLeaderTransport(cluster.config("m1"));
-      ghost.start();
+      Transport fakeLeader = fakeLeaderTransport(cluster.config("m1"));
+      fakeLeader.start();
       Node second;
       try {
         second = cluster.start("m2");
@@ -196,7 +201,7 @@ class AtomixMembersTest extends MembersContract {
             .ignoreExceptions()
             .until(
                 () ->
-                    ghost
+                    fakeLeader
                             .sendRequest(
                                 "m2",
                                 "ssyncd-configure",
@@ -207,7 +212,7 @@ class AtomixMembersTest extends MembersContract {
                         > 0);
         await().atMost(LogCluster.TIMEOUT).until(() -> voters(second).size() == 2);
       } finally {
-        ghost.stop(Duration.ofSeconds(1));
+        fakeLeader.stop(Duration.ofSeconds(1));
       }
       cluster.start("m3");
       await().atMost(LogCluster.TIMEOUT).until(() -> voters(second).size() == 3);

@@ -42,10 +42,10 @@ class DamagedFilesTest {
 
   /** Creates the data directory of a single member, with a snapshot and later log entries. */
   @BeforeEach
-  void fill() throws Exception {
+  void createPristineDataDirectory() throws Exception {
     LogConfig shape = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
     pristine = directory.resolve("pristine");
-    config = at(shape, pristine);
+    config = withDirectory(shape, pristine);
     try (AtomixLog log = new AtomixLog(config, AtomixLogTest.SMALL)) {
       log.start(new RecordingMachine(), new RecordingListener());
       byte[] large = new byte[100_000];
@@ -64,10 +64,10 @@ class DamagedFilesTest {
         .doesNotContain("ssyncd-1.log");
   }
 
-  private static LogConfig at(LogConfig config, Path where) {
+  private static LogConfig withDirectory(LogConfig config, Path dataDirectory) {
     return new LogConfig(
         config.member(),
-        where,
+        dataDirectory,
         config.cluster(),
         config.members(),
         Duration.ofMillis(100), // Short timeouts are safe because the cluster has only one member.
@@ -75,23 +75,23 @@ class DamagedFilesTest {
         Durability.FSYNC);
   }
 
-  private static List<String> names(Path where) throws IOException {
-    try (var files = Files.list(where)) {
+  private static List<String> names(Path dataDirectory) throws IOException {
+    try (var files = Files.list(dataDirectory)) {
       return files.map(file -> file.getFileName().toString()).sorted().toList();
     }
   }
 
   private interface Damage {
-    byte[] to(byte[] content, Random random);
+    byte[] apply(byte[] content, Random random);
   }
 
-  private static byte[] flip(byte[] content, Random random, int within) {
+  private static byte[] flipRandomBit(byte[] content, Random random, int within) {
     byte[] flipped = content.clone();
     flipped[random.nextInt(Math.min(within, content.length))] ^= (byte) (1 << random.nextInt(8));
     return flipped;
   }
 
-  private static byte[] random(byte[] content, Random random) {
+  private static byte[] randomBytes(byte[] content, Random random) {
     byte[] noise = new byte[Math.min(content.length, 100_000)];
     random.nextBytes(noise);
     return noise;
@@ -111,10 +111,10 @@ class DamagedFilesTest {
    * Starts a member on the directory. Returns true if the start is refused, or false if all entries
    * are recovered.
    */
-  private boolean isStartRefused(Path where, String file) throws Exception {
+  private boolean isStartRefused(Path dataDirectory, String file) throws Exception {
     RecordingMachine machine = new RecordingMachine();
     RecordingListener listener = new RecordingListener();
-    AtomixLog log = new AtomixLog(at(config, where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(withDirectory(config, dataDirectory), AtomixLogTest.SMALL);
     try {
       log.start(machine, listener);
       Awaitility.await()
@@ -123,7 +123,7 @@ class DamagedFilesTest {
       assertThat(listener.haltReason()).isNull();
       return false;
     } catch (LogRefusedException e) {
-      assertThat(e.getMessage()).contains(where.toString()).contains("mv " + where);
+      assertThat(e.getMessage()).contains(dataDirectory.toString()).contains("mv " + dataDirectory);
       // A snapshot with a damaged completion marker is discarded as unfinished, so the error
       // reports a missing snapshot instead of a file name.
       String named = file.endsWith(".snapshot") ? "snapshot" : file;
@@ -140,25 +140,25 @@ class DamagedFilesTest {
   void startsWithAllEntriesOrReportsDamagedFile() throws Exception {
     long seed = RandomRecords.seedOfThisRun();
     Random random = new Random(seed);
-    List<Damage> whole =
+    List<Damage> damages =
         List.of(
             (content, r) -> new byte[0],
             (content, r) -> Arrays.copyOf(content, r.nextInt(content.length)),
             (content, r) -> new byte[content.length],
-            DamagedFilesTest::random);
+            DamagedFilesTest::randomBytes);
     int number = 0;
     for (String file : names(pristine)) {
       if (file.endsWith(".lock")) {
         continue;
       }
-      for (Damage damage : whole) {
-        Path where = copy(number++);
-        Path target = where.resolve(file);
-        Files.write(target, damage.to(Files.readAllBytes(target), random));
-        boolean refused = isStartRefused(where, file);
+      for (Damage damage : damages) {
+        Path dataDirectory = copy(number++);
+        Path target = dataDirectory.resolve(file);
+        Files.write(target, damage.apply(Files.readAllBytes(target), random));
+        boolean refused = isStartRefused(dataDirectory, file);
         // Truncation may be harmless, because it may remove only unused bytes.
-        assertThat(refused || damage == whole.get(1) || !file.matches("votes|.*meta"))
-            .as("seed %d, %s, damage %d", seed, file, whole.indexOf(damage))
+        assertThat(refused || damage == damages.get(1) || !file.matches("votes|.*meta"))
+            .as("seed %d, %s, damage %d", seed, file, damages.indexOf(damage))
             .isTrue();
       }
     }
@@ -175,10 +175,10 @@ class DamagedFilesTest {
         continue;
       }
       for (int within : new int[] {20, 20, 64, 50_000}) {
-        Path where = copy(number++);
-        Path target = where.resolve(file);
-        Files.write(target, flip(Files.readAllBytes(target), random, within));
-        boolean unused = isStartRefused(where, file);
+        Path dataDirectory = copy(number++);
+        Path target = dataDirectory.resolve(file);
+        Files.write(target, flipRandomBit(Files.readAllBytes(target), random, within));
+        boolean unused = isStartRefused(dataDirectory, file);
       }
     }
   }
@@ -192,9 +192,9 @@ class DamagedFilesTest {
       if (file.endsWith(".lock") || file.matches(".*meta|.*conf|configuration|members")) {
         continue;
       }
-      Path where = copy(number++);
-      Files.delete(where.resolve(file));
-      assertThat(isStartRefused(where, file.endsWith("t") ? "" : file)).as(file).isTrue();
+      Path dataDirectory = copy(number++);
+      Files.delete(dataDirectory.resolve(file));
+      assertThat(isStartRefused(dataDirectory, file.endsWith("t") ? "" : file)).as(file).isTrue();
     }
   }
 
@@ -208,41 +208,41 @@ class DamagedFilesTest {
     int used = 5 + ByteBuffer.wrap(right).getInt(1);
     Random random = new Random(RandomRecords.seedOfThisRun());
     for (int number = 0; number < 8; number++) {
-      Path where = copy(number);
-      byte[] wrong = flip(right, random, used);
-      Files.write(where.resolve("ssyncd.conf"), wrong);
-      ConfigurationFile.verifyAndRepair(where);
-      assertThat(Arrays.copyOf(Files.readAllBytes(where.resolve("ssyncd.conf")), used))
+      Path dataDirectory = copy(number);
+      byte[] wrong = flipRandomBit(right, random, used);
+      Files.write(dataDirectory.resolve("ssyncd.conf"), wrong);
+      ConfigurationFile.verifyAndRepair(dataDirectory);
+      assertThat(Arrays.copyOf(Files.readAllBytes(dataDirectory.resolve("ssyncd.conf")), used))
           .isEqualTo(Arrays.copyOf(right, used));
     }
   }
 
   @Test
   void createsMembershipCopyInDirectoryOfEarlierRelease() throws Exception {
-    Path where = copy(0);
-    byte[] copy = Files.readAllBytes(where.resolve("configuration"));
-    Files.delete(where.resolve("configuration"));
-    assertThat(isStartRefused(where, "configuration")).isFalse();
-    assertThat(where.resolve("configuration")).hasBinaryContent(copy);
+    Path dataDirectory = copy(0);
+    byte[] copy = Files.readAllBytes(dataDirectory.resolve("configuration"));
+    Files.delete(dataDirectory.resolve("configuration"));
+    assertThat(isStartRefused(dataDirectory, "configuration")).isFalse();
+    assertThat(dataDirectory.resolve("configuration")).hasBinaryContent(copy);
   }
 
   /** Regression test: the exception neither said that the start was refused nor suggested a fix. */
   @Test
   void reportsUnwritableMembershipCopy() throws Exception {
-    Path where = copy(0);
-    Files.delete(where.resolve("configuration"));
-    Files.createDirectory(where.resolve("configuration.new"));
+    Path dataDirectory = copy(0);
+    Files.delete(dataDirectory.resolve("configuration"));
+    Files.createDirectory(dataDirectory.resolve("configuration.new"));
     assertThatExceptionOfType(LogRefusedException.class)
-        .isThrownBy(() -> ConfigurationFile.verifyAndRepair(where))
-        .withMessageContaining(where.resolve("configuration") + " cannot be written");
+        .isThrownBy(() -> ConfigurationFile.verifyAndRepair(dataDirectory))
+        .withMessageContaining(dataDirectory.resolve("configuration") + " cannot be written");
   }
 
   @Test
   void refusesToStartWhenBothMembershipFilesAreDamaged() throws Exception {
-    Path where = copy(0);
-    Files.write(where.resolve("configuration"), new byte[9]);
-    Files.write(where.resolve("ssyncd.conf"), new byte[9]);
-    assertThat(isStartRefused(where, "ssyncd.conf")).isTrue();
+    Path dataDirectory = copy(0);
+    Files.write(dataDirectory.resolve("configuration"), new byte[9]);
+    Files.write(dataDirectory.resolve("ssyncd.conf"), new byte[9]);
+    assertThat(isStartRefused(dataDirectory, "ssyncd.conf")).isTrue();
   }
 
   /**
@@ -251,8 +251,8 @@ class DamagedFilesTest {
    */
   @Test
   void ignoresDamagedSnapshotIfLogHasAllEntries() throws Exception {
-    Path where = directory.resolve("short");
-    try (AtomixLog log = new AtomixLog(at(config, where), AtomixLogTest.SMALL)) {
+    Path dataDirectory = directory.resolve("short");
+    try (AtomixLog log = new AtomixLog(withDirectory(config, dataDirectory), AtomixLogTest.SMALL)) {
       log.start(new RecordingMachine(), new RecordingListener());
       for (int i = 0; i < ENTRIES; i++) {
         log.propose(new byte[] {'x'}).get(20, TimeUnit.SECONDS);
@@ -260,42 +260,42 @@ class DamagedFilesTest {
       log.snapshot().get(20, TimeUnit.SECONDS);
     }
     List<String> snapshots =
-        names(where).stream().filter(name -> name.endsWith(".snapshot")).toList();
+        names(dataDirectory).stream().filter(name -> name.endsWith(".snapshot")).toList();
     assertThat(snapshots).hasSize(1);
-    Path snapshot = where.resolve(snapshots.get(0));
+    Path snapshot = dataDirectory.resolve(snapshots.get(0));
     byte[] content = Files.readAllBytes(snapshot);
     content[300] ^= 1;
     Files.write(snapshot, content);
-    assertThat(isStartRefused(where, snapshots.get(0))).isFalse();
+    assertThat(isStartRefused(dataDirectory, snapshots.get(0))).isFalse();
     // The member has already written a new snapshot with the same index.
     if (Files.exists(snapshot)) {
       assertThat(Files.readAllBytes(snapshot)).isNotEqualTo(content);
     } else {
-      assertThat(where.resolve(snapshots.get(0) + ".damaged")).hasBinaryContent(content);
+      assertThat(dataDirectory.resolve(snapshots.get(0) + ".damaged")).hasBinaryContent(content);
     }
   }
 
   /** A power loss just after a log segment is created leaves a file that contains only zeros. */
   @Test
   void deletesEmptyNewSegment() throws Exception {
-    Path where = copy(0);
-    Files.write(where.resolve("ssyncd-9.log"), new byte[AtomixTuning.MIN_SEGMENT_BYTES]);
-    assertThat(isStartRefused(where, "")).isFalse();
-    assertThat(where.resolve("ssyncd-9.log")).doesNotExist();
+    Path dataDirectory = copy(0);
+    Files.write(dataDirectory.resolve("ssyncd-9.log"), new byte[AtomixTuning.MIN_SEGMENT_BYTES]);
+    assertThat(isStartRefused(dataDirectory, "")).isFalse();
+    assertThat(dataDirectory.resolve("ssyncd-9.log")).doesNotExist();
   }
 
   @Test
   void startsAfterRepairSuggestedInErrorMessage() throws Exception {
-    Path where = copy(0);
-    Path meta = where.resolve("ssyncd.meta");
+    Path dataDirectory = copy(0);
+    Path meta = dataDirectory.resolve("ssyncd.meta");
     Files.write(meta, new byte[16]);
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(
             () ->
-                new AtomixLog(at(config, where), AtomixLogTest.SMALL)
+                new AtomixLog(withDirectory(config, dataDirectory), AtomixLogTest.SMALL)
                     .start(new RecordingMachine(), new RecordingListener()))
         .withMessageContaining("`mv " + meta + " " + meta + ".damaged`");
-    Files.move(meta, where.resolve("ssyncd.meta.damaged"));
-    assertThat(isStartRefused(where, "")).isFalse();
+    Files.move(meta, dataDirectory.resolve("ssyncd.meta.damaged"));
+    assertThat(isStartRefused(dataDirectory, "")).isFalse();
   }
 }

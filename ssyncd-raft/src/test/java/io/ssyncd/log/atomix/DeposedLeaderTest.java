@@ -23,33 +23,33 @@ import org.junit.jupiter.params.provider.EnumSource;
 class DeposedLeaderTest {
   @TempDir Path directory;
 
-  private StandaloneRaftServer c;
+  private StandaloneRaftServer server;
 
   @BeforeEach
   void open() throws Exception {
-    c = StandaloneRaftServer.guarded(directory, Duration.ofMinutes(10));
+    server = StandaloneRaftServer.openGuarded(directory, Duration.ofMinutes(10));
   }
 
   @AfterEach
   void close() {
-    c.close();
+    server.close();
   }
 
   private void transitionTo(Role role) throws Exception {
-    new ServerThread(c.context)
+    new ServerThread(server.context)
         .runAndWait(
             () -> {
-              c.context.setTerm(2);
-              c.context.transition(role);
+              server.context.setTerm(2);
+              server.context.transition(role);
             },
             Duration.ofSeconds(10));
-    assertThat(c.context.getRole()).isEqualTo(role);
+    assertThat(server.context.getRole()).isEqualTo(role);
   }
 
-  private void followsAInTerm7() {
-    assertThat(c.context.getRole()).isEqualTo(Role.FOLLOWER);
-    assertThat(c.context.getTerm()).isEqualTo(7);
-    assertThat(c.context.getLeader().memberId().id()).isEqualTo("A");
+  private void assertFollowsMemberAInTerm7() {
+    assertThat(server.context.getRole()).isEqualTo(Role.FOLLOWER);
+    assertThat(server.context.getTerm()).isEqualTo(7);
+    assertThat(server.context.getLeader().memberId().id()).isEqualTo("A");
   }
 
   @ParameterizedTest
@@ -58,23 +58,23 @@ class DeposedLeaderTest {
       names = {"LEADER", "CANDIDATE"})
   void stepsDownOnConfigureRequestWithNewerTerm(Role role) throws Exception {
     transitionTo(role);
-    c.configure("A", 7);
-    followsAInTerm7();
+    server.configure("A", 7);
+    assertFollowsMemberAInTerm7();
   }
 
   @Test
   void stepsDownOnInstallSnapshotWithNewerTerm() throws Exception {
     transitionTo(Role.LEADER);
-    c.install("A", 7, 1000, new byte[] {1});
-    followsAInTerm7();
+    server.install("A", 7, 1000, new byte[] {1});
+    assertFollowsMemberAInTerm7();
   }
 
   @Test
   void staysLeaderOnRequestsWithOlderTerm() throws Exception {
     transitionTo(Role.LEADER);
-    assertThatThrownBy(() -> c.configure("A", 1)).isInstanceOf(ExecutionException.class);
-    assertThatThrownBy(() -> c.install("A", 1, 1000, new byte[] {1}))
+    assertThatThrownBy(() -> server.configure("A", 1)).isInstanceOf(ExecutionException.class);
+    assertThatThrownBy(() -> server.install("A", 1, 1000, new byte[] {1}))
         .isInstanceOf(ExecutionException.class);
-    assertThat(c.context.getRole()).isEqualTo(Role.LEADER);
+    assertThat(server.context.getRole()).isEqualTo(Role.LEADER);
   }
 }

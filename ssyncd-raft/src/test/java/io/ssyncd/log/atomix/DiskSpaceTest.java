@@ -32,19 +32,19 @@ class DiskSpaceTest {
   private static final int DISK_MIB = 24;
 
   @TempDir Path directory;
-  private Path small;
+  private Path mountPoint;
 
   @BeforeEach
   void mount() throws Exception {
-    small = Files.createDirectory(directory.resolve("m1"));
+    mountPoint = Files.createDirectory(directory.resolve("m1"));
     assumeTrue(
-        run("mount", "-t", "tmpfs", "-o", "size=" + DISK_MIB + "m", "tmpfs", small.toString()),
+        run("mount", "-t", "tmpfs", "-o", "size=" + DISK_MIB + "m", "tmpfs", mountPoint.toString()),
         "NOT TESTED: a full disk, for a small file system cannot be mounted without root");
   }
 
   @AfterEach
   void unmount() throws Exception {
-    boolean unused = run("umount", "-l", small.toString());
+    boolean unused = run("umount", "-l", mountPoint.toString());
   }
 
   private static boolean run(String... command) throws Exception {
@@ -71,12 +71,12 @@ class DiskSpaceTest {
   }
 
   /** Fills the disk until only the given number of MiB is free, and returns the filler file. */
-  private Path fillTo(int mebibytes) throws IOException {
-    Path filler = small.resolve("filler");
+  private Path fillDiskLeavingFree(int mebibytes) throws IOException {
+    Path filler = mountPoint.resolve("filler");
     try (RandomAccessFile file = new RandomAccessFile(filler.toFile(), "rw")) {
       file.seek(file.length());
       byte[] chunk = new byte[4096];
-      while (Files.getFileStore(small).getUsableSpace() > mebibytes * (long) MIB) {
+      while (Files.getFileStore(mountPoint).getUsableSpace() > mebibytes * (long) MIB) {
         file.write(chunk);
       }
     } catch (IOException e) {
@@ -95,17 +95,17 @@ class DiskSpaceTest {
       full.propose("one");
       assertThat(full.log().warnings()).isEmpty();
 
-      fillTo(12);
+      fillDiskLeavingFree(12);
       await().atMost(LogCluster.TIMEOUT).until(() -> !full.log().warnings().isEmpty());
       assertThat(full.log().warnings().get(0).text())
-          .contains(small.toString())
+          .contains(mountPoint.toString())
           .contains("cluster.min-free", "8 MiB");
       full.propose("two");
 
-      Path filler = fillTo(6);
+      Path filler = fillDiskLeavingFree(6);
       await().atMost(LogCluster.TIMEOUT).until(() -> full.listener().haltReason() != null);
       assertThat(full.listener().haltReason())
-          .contains(small.toString())
+          .contains(mountPoint.toString())
           .contains("cluster.min-free", "8 MiB")
           .contains("free some disk space");
       await().atMost(LogCluster.TIMEOUT).until(() -> full.log().status().role() == Role.INACTIVE);
@@ -114,7 +114,7 @@ class DiskSpaceTest {
 
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> cluster.start("m1"))
-          .withMessageContaining(small.toString())
+          .withMessageContaining(mountPoint.toString())
           .withMessageContainingAll("cluster.min-free", "8 MiB");
       Files.delete(filler);
       Node again = cluster.start("m1");
@@ -129,7 +129,7 @@ class DiskSpaceTest {
     try (LogCluster cluster = cluster(0).startAll()) {
       Node full = cluster.node("m1");
       full.propose("one");
-      fillTo(0);
+      fillDiskLeavingFree(0);
       byte[] large = new byte[100_000];
       await()
           .atMost(LogCluster.TIMEOUT)
@@ -139,7 +139,7 @@ class DiskSpaceTest {
                 return full.listener().haltReason() != null;
               });
       assertThat(full.listener().haltReason()).contains("cannot write", "disk is full");
-      Files.delete(small.resolve("filler"));
+      Files.delete(mountPoint.resolve("filler"));
       cluster.kill("m1");
       cluster.start("m1");
       cluster.awaitConvergence();

@@ -26,77 +26,77 @@ class DoubleVoteTest {
 
   @Test
   void doesNotVoteTwiceInTermAfterLosingLeader() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsVote("A", 5)).isTrue();
-      c.heartbeat("A", 5);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsVote("A", 5)).isTrue();
+      server.heartbeat("A", 5);
       // Clear the known leader, as the follower's election timer does when heartbeats stop.
-      new ServerThread(c.context)
-          .runAndWait(() -> c.context.setLeader(null), Duration.ofSeconds(10));
-      assertThat(c.grantsVote("B", 5)).isFalse();
-      assertThat(c.context.getTerm()).isEqualTo(5);
+      new ServerThread(server.context)
+          .runAndWait(() -> server.context.setLeader(null), Duration.ofSeconds(10));
+      assertThat(server.grantsVote("B", 5)).isFalse();
+      assertThat(server.context.getTerm()).isEqualTo(5);
     }
   }
 
   @Test
   void doesNotVoteTwiceInTermAfterRestart() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsVote("A", 7)).isTrue();
-      c.heartbeat("A", 7);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsVote("A", 7)).isTrue();
+      server.heartbeat("A", 7);
     }
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.context.getTerm()).isEqualTo(7);
-      assertThat(c.grantsVote("B", 7)).isFalse();
-      assertThat(c.grantsVote("B", 8)).isTrue();
-      assertThat(c.grantsVote("A", 8)).isFalse();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.context.getTerm()).isEqualTo(7);
+      assertThat(server.grantsVote("B", 7)).isFalse();
+      assertThat(server.grantsVote("B", 8)).isTrue();
+      assertThat(server.grantsVote("A", 8)).isFalse();
     }
   }
 
   /** A vote must survive the loss of the file in which Atomix stores its term and vote. */
   @Test
   void doesNotVoteTwiceInTermAfterAtomixMetaFileIsDeleted() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsVote("A", 7)).isTrue();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsVote("A", 7)).isTrue();
     }
     Files.delete(directory.resolve("ssyncd.meta"));
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsVote("B", 6)).isFalse();
-      assertThat(c.grantsVote("B", 7)).isFalse();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsVote("B", 6)).isFalse();
+      assertThat(server.grantsVote("B", 7)).isFalse();
     }
   }
 
   @Test
   void persistsVoteForItselfBeforeRequestingVotes() throws Exception {
     long term;
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      new ServerThread(c.context)
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      new ServerThread(server.context)
           .runAndWait(
-              () -> c.context.transition(RaftServer.Role.CANDIDATE), Duration.ofSeconds(10));
-      assertThat(c.sentCount("vote")).isEqualTo(2);
-      term = c.context.getTerm();
-      assertThat(c.ledgers.votes().votedFor(term)).isEqualTo("C");
+              () -> server.context.transition(RaftServer.Role.CANDIDATE), Duration.ofSeconds(10));
+      assertThat(server.sentCount("vote")).isEqualTo(2);
+      term = server.context.getTerm();
+      assertThat(server.ledgers.votes().votedFor(term)).isEqualTo("C");
     }
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsVote("A", term)).isFalse();
-      assertThat(c.grantsVote("A", term + 1)).isTrue();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsVote("A", term)).isFalse();
+      assertThat(server.grantsVote("A", term + 1)).isTrue();
     }
   }
 
   @Test
   void preVoteDoesNotCountAsVote() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.grantsPreVote("A", 5)).isTrue();
-      assertThat(c.ledgers.votes().term()).isZero();
-      assertThat(c.grantsPreVote("B", 5)).isTrue();
-      assertThat(c.grantsVote("B", 5)).isTrue();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.grantsPreVote("A", 5)).isTrue();
+      assertThat(server.ledgers.votes().term()).isZero();
+      assertThat(server.grantsPreVote("B", 5)).isTrue();
+      assertThat(server.grantsVote("B", 5)).isTrue();
     }
   }
 
   /** A vote must be on disk before it is granted (Raft paper, Figure 2). */
   @Test
   void doesNotGrantVoteThatCannotBePersisted() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      c.ledgers.votes().close();
-      assertThatThrownBy(() -> c.grantsVote("A", 5)).isInstanceOf(TimeoutException.class);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      server.ledgers.votes().close();
+      assertThatThrownBy(() -> server.grantsVote("A", 5)).isInstanceOf(TimeoutException.class);
     }
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.term()).isZero();

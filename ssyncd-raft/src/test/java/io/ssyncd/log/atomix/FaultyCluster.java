@@ -59,8 +59,8 @@ final class FaultyCluster implements AutoCloseable {
   private final Map<String, RunningMember> running = new TreeMap<>();
 
   /** A running cluster member, with its log and simulated disk. */
-  record RunningMember(String name, Incarnation life, AtomixLog log, PowerLossDisk disk) {
-    boolean leads() {
+  record RunningMember(String name, Incarnation incarnation, AtomixLog log, PowerLossDisk disk) {
+    boolean isLeaderWithQuorum() {
       LogStatus status = log.status();
       return status.role() == Role.LEADER && status.quorum();
     }
@@ -70,7 +70,7 @@ final class FaultyCluster implements AutoCloseable {
     this.directory = directory;
     this.oracle = oracle;
     this.trace = trace;
-    LoopbackNetwork loopback = LoopbackNetwork.unused();
+    LoopbackNetwork loopback = LoopbackNetwork.findUnused();
     for (int i = 1; i <= members; i++) {
       addresses.put(
           "m" + i, new LogConfig.MemberAddress(loopback.address(i), LoopbackNetwork.PORT, false));
@@ -96,15 +96,18 @@ final class FaultyCluster implements AutoCloseable {
 
   /** Returns the leader that currently has a quorum, or null if there is none. */
   @Nullable RunningMember leader() {
-    return running.values().stream().filter(RunningMember::leads).findFirst().orElse(null);
+    return running.values().stream()
+        .filter(RunningMember::isLeaderWithQuorum)
+        .findFirst()
+        .orElse(null);
   }
 
-  private Path home(String name) {
+  private Path dataDirectory(String name) {
     return directory.resolve(name);
   }
 
   void start(String name) {
-    Path home = home(name);
+    Path home = dataDirectory(name);
     PowerLossDisk disk = new PowerLossDisk(home);
     AtomixLog log =
         new AtomixLog(
@@ -112,11 +115,11 @@ final class FaultyCluster implements AutoCloseable {
             TUNING,
             network,
             disk);
-    Incarnation life = new Incarnation(name);
-    network.on(name);
+    Incarnation incarnation = new Incarnation(name);
+    network.reconnect(name);
     try {
-      log.start(new ObservedStateMachine(life), new OracleListener(life));
-      running.put(name, new RunningMember(name, life, log, disk));
+      log.start(new ObservedStateMachine(incarnation), new OracleListener(incarnation));
+      running.put(name, new RunningMember(name, incarnation, log, disk));
     } catch (LogRefusedException e) {
       oracle.recordViolation(name + " does not start: " + e);
     }
@@ -124,8 +127,8 @@ final class FaultyCluster implements AutoCloseable {
 
   /** Stops the member abruptly, as {@code kill -9} would. */
   void kill(RunningMember member) {
-    oracle.onMemberStopped(member.life);
-    network.off(member.name);
+    oracle.onMemberStopped(member.incarnation);
+    network.disconnect(member.name);
     running.remove(member.name);
     member.log.abort();
     readVotes(member.name);
@@ -134,7 +137,7 @@ final class FaultyCluster implements AutoCloseable {
   void close(RunningMember member) {
     running.remove(member.name);
     member.log.close();
-    oracle.onMemberStopped(member.life);
+    oracle.onMemberStopped(member.incarnation);
     readVotes(member.name);
   }
 
@@ -142,16 +145,16 @@ final class FaultyCluster implements AutoCloseable {
    * Kills the member and discards a random part of its unsynced writes. Returns false and leaves
    * the member running if its disk was not tracking syncs.
    */
-  boolean losePower(RunningMember member, long chance) throws IOException {
-    network.off(member.name);
-    oracle.onMemberStopped(member.life);
+  boolean losePower(RunningMember member, long seed) throws IOException {
+    network.disconnect(member.name);
+    oracle.onMemberStopped(member.incarnation);
     if (!member.disk.cutPower()) {
-      oracle.onMemberStarted(member.life);
-      network.on(member.name);
+      oracle.onMemberStarted(member.incarnation);
+      network.reconnect(member.name);
       return false;
     }
     kill(member);
-    member.disk.restoreAfterPowerLoss(new Random(chance));
+    member.disk.restoreAfterPowerLoss(new Random(seed));
     return true;
   }
 
@@ -161,12 +164,12 @@ final class FaultyCluster implements AutoCloseable {
    */
   void wipe(String name) throws IOException {
     oracle.forgetVotes(name);
-    PowerLossDisk.delete(home(name));
+    PowerLossDisk.delete(dataDirectory(name));
   }
 
   /** Returns the term of the last vote that the member stored on disk. */
   long lastVoteTerm(String name) {
-    try (VoteLedger ledger = VoteLedger.open(home(name))) {
+    try (VoteLedger ledger = VoteLedger.open(dataDirectory(name))) {
       return ledger.term();
     } catch (IOException | LogRefusedException e) {
       throw new IllegalStateException(e);
@@ -174,10 +177,10 @@ final class FaultyCluster implements AutoCloseable {
   }
 
   private void readVotes(String name) {
-    try (VoteLedger ledger = VoteLedger.open(home(name))) {
+    try (VoteLedger ledger = VoteLedger.open(dataDirectory(name))) {
       long term = ledger.term();
       String candidate = ledger.votedFor(term);
-      oracle.voted(name, term, candidate == null ? "" : candidate);
+      oracle.onVote(name, term, candidate == null ? "" : candidate);
     } catch (IOException | LogRefusedException e) {
       oracle.recordViolation("the votes of " + name + " cannot be read: " + e);
     }
@@ -190,7 +193,8 @@ final class FaultyCluster implements AutoCloseable {
   void reportStatusToOracle() {
     for (RunningMember member : running.values()) {
       LogStatus status = member.log.status();
-      oracle.onStatus(member.life, status.appliedIndex(), status.commitIndex(), status.term());
+      oracle.onStatus(
+          member.incarnation, status.appliedIndex(), status.commitIndex(), status.term());
       readVotes(member.name);
     }
   }
@@ -199,7 +203,7 @@ final class FaultyCluster implements AutoCloseable {
    * Proposes an entry. If the entry is acknowledged, reports it to the oracle and then calls {@code
    * then}.
    */
-  void propose(RunningMember member, byte[] bytes, Consumer<Committed> then) {
+  void propose(RunningMember member, byte[] bytes, Consumer<Committed> onCommitted) {
     inFlight.incrementAndGet();
     var unused =
         member
@@ -209,8 +213,8 @@ final class FaultyCluster implements AutoCloseable {
                 (done, error) -> {
                   inFlight.decrementAndGet();
                   if (error == null) {
-                    oracle.acknowledged(member.name, done.index(), bytes, done.outcome());
-                    then.accept(done);
+                    oracle.onAcknowledged(member.name, done.index(), bytes, done.outcome());
+                    onCommitted.accept(done);
                   } else {
                     checkRefusal(member, error);
                   }
@@ -218,14 +222,14 @@ final class FaultyCluster implements AutoCloseable {
   }
 
   CompletableFuture<Long> barrier(RunningMember member) {
-    long known = oracle.acknowledged();
+    long known = oracle.lastAcknowledgedIndex();
     return member
         .log
         .barrier()
         .whenComplete(
             (index, error) -> {
               if (error == null) {
-                oracle.onBarrierCompleted(member.life, index, known);
+                oracle.onBarrierCompleted(member.incarnation, index, known);
               } else {
                 checkRefusal(member, error);
               }
@@ -252,7 +256,7 @@ final class FaultyCluster implements AutoCloseable {
                   + " "
                   + member.log.status()
                   + " applied "
-                  + oracle.applied(member.life)
+                  + oracle.lastAppliedIndex(member.incarnation)
                   + " "
                   + member.log.counters());
     }
@@ -265,7 +269,7 @@ final class FaultyCluster implements AutoCloseable {
         running().stream()
             .map(
                 member -> {
-                  oracle.onMemberStopped(member.life);
+                  oracle.onMemberStopped(member.incarnation);
                   return CompletableFuture.runAsync(member.log::abort);
                 })
             .toList();
@@ -279,16 +283,16 @@ final class FaultyCluster implements AutoCloseable {
    */
   private final class ObservedStateMachine implements StateMachine {
     private final SessionTable table = new SessionTable();
-    private final Incarnation life;
+    private final Incarnation incarnation;
 
-    ObservedStateMachine(Incarnation life) {
-      this.life = life;
+    ObservedStateMachine(Incarnation incarnation) {
+      this.incarnation = incarnation;
     }
 
     @Override
     public Outcome apply(long index, byte[] entry) {
       Outcome outcome = table.apply(index, entry);
-      oracle.applied(life, index, entry, outcome, table.digest());
+      oracle.onEntryApplied(incarnation, index, entry, outcome, table.digest());
       return outcome;
     }
 
@@ -300,36 +304,36 @@ final class FaultyCluster implements AutoCloseable {
     @Override
     public void readSnapshot(InputStream from) throws IOException {
       table.readSnapshot(from);
-      trace.accept(life.member + " has read a snapshot at " + table.appliedIndex());
-      oracle.restored(life, table.appliedIndex(), table.digest());
+      trace.accept(incarnation.member + " has read a snapshot at " + table.appliedIndex());
+      oracle.onSnapshotLoaded(incarnation, table.appliedIndex(), table.digest());
     }
   }
 
   private final class OracleListener implements LogListener {
-    private final Incarnation life;
+    private final Incarnation incarnation;
 
-    OracleListener(Incarnation life) {
-      this.life = life;
+    OracleListener(Incarnation incarnation) {
+      this.incarnation = incarnation;
     }
 
     @Override
     public void roleChanged(Role role, long term) {
-      trace.accept(life.member + " is " + role + " in term " + term);
+      trace.accept(incarnation.member + " is " + role + " in term " + term);
       if (role == Role.LEADER) {
-        oracle.onBecameLeader(life, term);
+        oracle.onBecameLeader(incarnation, term);
       }
     }
 
     @Override
     public void leaderChanged(@Nullable String leader, long term) {
       if (leader != null) {
-        oracle.onLeaderReported(life, leader, term);
+        oracle.onLeaderReported(incarnation, leader, term);
       }
     }
 
     @Override
     public void halted(String reason) {
-      oracle.halted(life, reason);
+      oracle.onHalted(incarnation, reason);
     }
   }
 }

@@ -43,8 +43,8 @@ final class FaultyNetwork implements PartitionFilter {
    * Delays each message in one direction by a random time up to the given limit, so messages can be
    * reordered.
    */
-  void slow(String from, String to, int mostMillis) {
-    slow.put(from + ">" + to, mostMillis);
+  void addRandomDelay(String from, String to, int maxDelayMillis) {
+    slow.put(from + ">" + to, maxDelayMillis);
   }
 
   /** Removes all partitions and delays. */
@@ -54,14 +54,14 @@ final class FaultyNetwork implements PartitionFilter {
   }
 
   /**
-   * Drops all messages to and from the member until {@link #on} is called. {@link #heal} does not
-   * undo this.
+   * Drops all messages to and from the member until {@link #reconnect} is called. {@link #heal}
+   * does not undo this.
    */
-  void off(String member) {
+  void disconnect(String member) {
     off.add(member);
   }
 
-  void on(String member) {
+  void reconnect(String member) {
     off.remove(member);
   }
 }

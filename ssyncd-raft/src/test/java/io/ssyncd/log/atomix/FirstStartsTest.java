@@ -29,13 +29,13 @@ class FirstStartsTest {
 
   @TempDir Path directory;
 
-  private void start(long seed) throws Exception {
-    LossyNetwork weather = new LossyNetwork(seed, BAD_MESSAGES);
+  private void bootstrapCluster(long seed) throws Exception {
+    LossyNetwork network = new LossyNetwork(seed, BAD_MESSAGES);
     try (LogCluster cluster =
         new LogCluster(
             directory.resolve("start" + seed),
             2 + (int) Math.floorMod(seed, 2L),
-            config -> new AtomixLog(config, AtomixLogTest.SMALL, weather, null),
+            config -> new AtomixLog(config, AtomixLogTest.SMALL, network, null),
             log -> ((AtomixLog) log).abort())) {
       for (String name : cluster.names()) {
         cluster.start(name);
@@ -53,26 +53,27 @@ class FirstStartsTest {
    * member reports a quorum before the first commit.
    */
   private static boolean isHealthy(LogCluster cluster) {
-    List<LogStatus> said = statuses(cluster);
-    if (said.stream().anyMatch(LogStatus::quorum)) {
+    List<LogStatus> reportedStatuses = statuses(cluster);
+    if (reportedStatuses.stream().anyMatch(LogStatus::quorum)) {
       assertThat(statuses(cluster)).anyMatch(status -> status.commitIndex() > 0);
     }
-    return said.stream().allMatch(status -> status.quorum() && status.appliedIndex() > 0);
+    return reportedStatuses.stream()
+        .allMatch(status -> status.quorum() && status.appliedIndex() > 0);
   }
 
   private static List<LogStatus> statuses(LogCluster cluster) {
     return cluster.all().stream().map(node -> node.log().status()).toList();
   }
 
-  private void starts(int count, int atATime, long seed) throws Exception {
-    ExecutorService threads = Executors.newFixedThreadPool(atATime);
+  private void bootstrapClusters(int count, int parallelism, long seed) throws Exception {
+    ExecutorService threads = Executors.newFixedThreadPool(parallelism);
     try {
       List<Callable<Void>> all =
           IntStream.range(0, count)
               .<Callable<Void>>mapToObj(
                   round ->
                       () -> {
-                        start(seed + round);
+                        bootstrapCluster(seed + round);
                         return null;
                       })
               .toList();
@@ -86,12 +87,12 @@ class FirstStartsTest {
 
   @Test
   void tenClustersBootstrapOnLossyNetwork() throws Exception {
-    starts(10, 10, RandomRecords.seedOfThisRun());
+    bootstrapClusters(10, 10, RandomRecords.seedOfThisRun());
   }
 
   @Test
   @Tag("share-3")
   void hundredClustersBootstrapOnLossyNetwork() throws Exception {
-    starts(100, 20, RandomRecords.seedOfThisRun());
+    bootstrapClusters(100, 20, RandomRecords.seedOfThisRun());
   }
 }

@@ -53,9 +53,9 @@ class FollowerStallTest {
     return entries;
   }
 
-  private static long numberOf(StandaloneRaftServer server, long index) throws Exception {
+  private static long sequenceNumberAt(StandaloneRaftServer server, long index) throws Exception {
     AtomicReference<RaftLogEntry> entry = new AtomicReference<>();
-    onThread(
+    runOnRaftThread(
         server,
         () -> {
           server.context.getLogReader().reset(index);
@@ -64,9 +64,9 @@ class FollowerStallTest {
     return ((CommandEntry) entry.get()).sequenceNumber();
   }
 
-  private static void assertAppendedUpTo(AppendResponse answer, long lastIndex) {
-    assertThat(answer.succeeded()).isTrue();
-    assertThat(answer.lastLogIndex()).isEqualTo(lastIndex);
+  private static void assertAppendedUpTo(AppendResponse response, long lastIndex) {
+    assertThat(response.succeeded()).isTrue();
+    assertThat(response.lastLogIndex()).isEqualTo(lastIndex);
   }
 
   private static void awaitApplied(StandaloneRaftServer server, long index) {
@@ -75,7 +75,7 @@ class FollowerStallTest {
         .until(server.context::getLastApplied, applied -> applied >= index);
   }
 
-  private static void onThread(StandaloneRaftServer server, Runnable task) throws Exception {
+  private static void runOnRaftThread(StandaloneRaftServer server, Runnable task) throws Exception {
     new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
@@ -87,18 +87,18 @@ class FollowerStallTest {
    */
   @Test
   void preallocationDoesNotZeroSegmentRecreatedAfterTruncation() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 11, LARGE_BYTES)), 11);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 11, LARGE_BYTES)), 11);
       assertThat(directory.resolve("ssyncd-2.log")).exists();
-      assertAppendedUpTo(c.append("B", 2, 10, 1, entries(2, 30, 3_000)), 40);
+      assertAppendedUpTo(server.append("B", 2, 10, 1, entries(2, 30, 3_000)), 40);
       for (int previous = 11; previous <= 40; previous++) {
-        assertAppendedUpTo(c.append("B", 2, previous, 2, List.of()), previous);
+        assertAppendedUpTo(server.append("B", 2, previous, 2, List.of()), previous);
       }
-      assertAppendedUpTo(c.append("B", 2, 40, 2, List.of(), 40), 40);
-      awaitApplied(c, 40);
+      assertAppendedUpTo(server.append("B", 2, 40, 2, List.of(), 40), 40);
+      awaitApplied(server, 40);
     }
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(40);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(40);
     }
   }
 
@@ -108,12 +108,12 @@ class FollowerStallTest {
    */
   @Test
   void keepsApplyingAfterLeaderCompactsItsLog() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
-      awaitApplied(c, 5);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
+      awaitApplied(server, 5);
       // A previous term of 0 means that the leader has compacted its log up to index 5.
-      assertAppendedUpTo(c.append("A", 1, 5, 0, entries(1, 5, 10), 10), 10);
-      awaitApplied(c, 10);
+      assertAppendedUpTo(server.append("A", 1, 5, 0, entries(1, 5, 10), 10), 10);
+      awaitApplied(server, 10);
     }
   }
 
@@ -123,13 +123,13 @@ class FollowerStallTest {
    */
   @Test
   void logStaysReadableAfterResetAtNextIndex() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 10, 10)), 10);
-      assertAppendedUpTo(c.append("A", 1, 7, 1, List.of()), 7);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 10, 10)), 10);
+      assertAppendedUpTo(server.append("A", 1, 7, 1, List.of()), 7);
       // The reader is at index 8 and nothing is committed, so this append discards the follower's
       // entire log.
-      assertAppendedUpTo(c.append("B", 2, 7, 0, entries(2, 3, 10)), 10);
-      assertAppendedUpTo(c.append("B", 2, 8, 2, List.of()), 8);
+      assertAppendedUpTo(server.append("B", 2, 7, 0, entries(2, 3, 10)), 10);
+      assertAppendedUpTo(server.append("B", 2, 8, 2, List.of()), 8);
     }
   }
 
@@ -139,14 +139,14 @@ class FollowerStallTest {
    */
   @Test
   void rejectsAppendThatWouldLeaveGapInLog() throws Exception {
-    try (StandaloneRaftServer c = StandaloneRaftServer.guarded(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
-      awaitApplied(c, 5);
-      AppendResponse answer = c.append("A", 1, 20, 0, entries(1, 3, 10), 23);
-      assertThat(answer.succeeded()).isFalse();
-      assertThat(answer.lastLogIndex()).isZero();
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(5);
-      assertThat(c.context.getCommitIndex()).isEqualTo(5);
+    try (StandaloneRaftServer server = StandaloneRaftServer.openGuarded(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
+      awaitApplied(server, 5);
+      AppendResponse response = server.append("A", 1, 20, 0, entries(1, 3, 10), 23);
+      assertThat(response.succeeded()).isFalse();
+      assertThat(response.lastLogIndex()).isZero();
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(5);
+      assertThat(server.context.getCommitIndex()).isEqualTo(5);
     }
   }
 
@@ -156,49 +156,50 @@ class FollowerStallTest {
    */
   @Test
   void skipsEntriesBeforeFirstLogIndex() throws Exception {
-    try (StandaloneRaftServer c = StandaloneRaftServer.guarded(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
-      Snapshot snapshot = c.context.getSnapshotStore().newSnapshot(20, new WallClockTimestamp());
+    try (StandaloneRaftServer server = StandaloneRaftServer.openGuarded(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
+      Snapshot snapshot =
+          server.context.getSnapshotStore().newSnapshot(20, new WallClockTimestamp());
       snapshot.openWriter().close();
       snapshot.complete();
       // Leave the log empty, as a power loss during a log reset would.
-      onThread(c, () -> c.context.getLogWriter().reset(21));
-      assertThat(c.append("B", 2, 22, 2, List.of()).succeeded()).isFalse();
+      runOnRaftThread(server, () -> server.context.getLogWriter().reset(21));
+      assertThat(server.append("B", 2, 22, 2, List.of()).succeeded()).isFalse();
       // The new leader's log starts earlier than the follower's log.
-      assertAppendedUpTo(c.append("B", 2, 10, 0, entries(2, 4, 10)), 14);
-      assertAppendedUpTo(c.append("B", 2, 10, 0, entries(2, 15, 10), 25), 25);
-      assertThat(c.context.getLogReader().getFirstIndex()).isEqualTo(21);
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(25);
+      assertAppendedUpTo(server.append("B", 2, 10, 0, entries(2, 4, 10)), 14);
+      assertAppendedUpTo(server.append("B", 2, 10, 0, entries(2, 15, 10), 25), 25);
+      assertThat(server.context.getLogReader().getFirstIndex()).isEqualTo(21);
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(25);
       // The batch starts at index 11 with sequence number 0, so index 21 has sequence number 10.
-      assertThat(numberOf(c, 21)).isEqualTo(10);
-      awaitApplied(c, 25);
+      assertThat(sequenceNumberAt(server, 21)).isEqualTo(10);
+      awaitApplied(server, 25);
     }
   }
 
   @Test
   void readersKeepWorkingAfterSegmentIsCompacted() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertAppendedUpTo(c.append("A", 1, 0, 0, entries(1, 13, LARGE_BYTES), 13), 13);
-      awaitApplied(c, 13);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 13, LARGE_BYTES), 13), 13);
+      awaitApplied(server, 13);
       // Positions the log reader at the first entry of the second segment.
-      assertAppendedUpTo(c.append("A", 1, 10, 1, List.of()), 10);
-      RaftMemberContext member = c.context.getCluster().getMemberState(MemberId.from("B"));
-      onThread(c, () -> member.getLogReader().reset(11));
+      assertAppendedUpTo(server.append("A", 1, 10, 1, List.of()), 10);
+      RaftMemberContext member = server.context.getCluster().getMemberState(MemberId.from("B"));
+      runOnRaftThread(server, () -> member.getLogReader().reset(11));
       CompactedSegments replaced = new CompactedSegments(directory, LogFiles.PREFIX);
-      onThread(
-          c,
+      runOnRaftThread(
+          server,
           () -> {
             try {
-              ReaderSafeCompaction.compact(c.context, replaced, 12);
+              ReaderSafeCompaction.compact(server.context, replaced, 12);
             } catch (IOException e) {
               throw new UncheckedIOException(e);
             }
           });
       assertThat(directory.resolve("ssyncd-1.log")).doesNotExist();
       assertThat(directory.resolve("ssyncd-1.log.replaced")).exists();
-      assertAppendedUpTo(c.append("A", 1, 11, 1, List.of()), 11);
+      assertAppendedUpTo(server.append("A", 1, 11, 1, List.of()), 11);
       AtomicReference<Long> next = new AtomicReference<>();
-      onThread(c, () -> next.set(member.getLogReader().next().index()));
+      runOnRaftThread(server, () -> next.set(member.getLogReader().next().index()));
       assertThat(next).hasValue(11L);
       replaced.deleteRenamed();
       assertThat(directory.resolve("ssyncd-1.log.replaced")).doesNotExist();
@@ -207,19 +208,19 @@ class FollowerStallTest {
 
   @Test
   void ignoresResponseToRequestSentBeforeFollowerStateReset() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      StaleResponseFilter late = new StaleResponseFilter(c.context);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      StaleResponseFilter staleFilter = new StaleResponseFilter(server.context);
       MemberId b = MemberId.from("B");
-      RaftMemberContext member = c.context.getCluster().getMemberState(b);
-      CompletableFuture<String> answer = new CompletableFuture<>();
+      RaftMemberContext member = server.context.getCluster().getMemberState(b);
+      CompletableFuture<String> response = new CompletableFuture<>();
       AtomicReference<CompletableFuture<String>> before = new AtomicReference<>();
       AtomicReference<CompletableFuture<String>> after = new AtomicReference<>();
-      onThread(c, () -> before.set(late.dropIfStale(b, answer)));
-      onThread(c, () -> member.resetState(c.context.getLog()));
-      onThread(c, () -> after.set(late.dropIfStale(b, answer)));
-      answer.complete("late for one, in time for the other");
+      runOnRaftThread(server, () -> before.set(staleFilter.dropIfStale(b, response)));
+      runOnRaftThread(server, () -> member.resetState(server.context.getLog()));
+      runOnRaftThread(server, () -> after.set(staleFilter.dropIfStale(b, response)));
+      response.complete("late for one, in time for the other");
       after.get().get(10, TimeUnit.SECONDS);
-      onThread(c, () -> assertThat(before.get()).isNotDone());
+      runOnRaftThread(server, () -> assertThat(before.get()).isNotDone());
     }
   }
 

@@ -36,21 +36,21 @@ class InterruptedSnapshotTest {
   private static final int ENTRIES = 40;
 
   @TempDir Path directory;
-  private LogConfig shape;
+  private LogConfig baseConfig;
 
   @BeforeEach
-  void shape() throws IOException {
-    shape = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
+  void createBaseConfig() throws IOException {
+    baseConfig = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
   }
 
-  private LogConfig at(Path where) {
+  private LogConfig configFor(Path where) {
     return new LogConfig(
-        shape.member(),
+        baseConfig.member(),
         where,
-        shape.cluster(),
-        shape.members(),
-        shape.electionTimeout(),
-        shape.heartbeat(),
+        baseConfig.cluster(),
+        baseConfig.members(),
+        baseConfig.electionTimeout(),
+        baseConfig.heartbeat(),
         Durability.FSYNC);
   }
 
@@ -69,10 +69,10 @@ class InterruptedSnapshotTest {
     public synchronized void writeSnapshot(OutputStream to) throws IOException {
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
       super.writeSnapshot(bytes);
-      pass(atStart, pastStart);
+      signalAndWait(atStart, pastStart);
       to.write(bytes.toByteArray(), 0, bytes.size() / 2);
       to.flush();
-      pass(half, pastHalf);
+      signalAndWait(half, pastHalf);
       if (fails) {
         throw new IOException("No space left on device");
       }
@@ -88,7 +88,7 @@ class InterruptedSnapshotTest {
       return this::writeSnapshot;
     }
 
-    private static void pass(CountDownLatch reached, CountDownLatch go) {
+    private static void signalAndWait(CountDownLatch reached, CountDownLatch go) {
       reached.countDown();
       try {
         if (!go.await(20, TimeUnit.SECONDS)) {
@@ -126,8 +126,8 @@ class InterruptedSnapshotTest {
   }
 
   /** Waits for the Raft port to become free, because a halted member releases it asynchronously. */
-  private void awaitPort() {
-    LogConfig.MemberAddress self = shape.self();
+  private void awaitPortReleased() {
+    LogConfig.MemberAddress self = baseConfig.self();
     await()
         .atMost(LogCluster.TIMEOUT)
         .ignoreException(java.net.BindException.class)
@@ -141,7 +141,7 @@ class InterruptedSnapshotTest {
   private void assertRecoversAllEntries(Path where, int entries) throws Exception {
     RecordingMachine machine = new RecordingMachine();
     RecordingListener listener = new RecordingListener();
-    AtomixLog log = new AtomixLog(at(where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {
       log.start(machine, listener);
       await()
@@ -156,7 +156,7 @@ class InterruptedSnapshotTest {
     }
   }
 
-  private static void fill(AtomixLog log) throws Exception {
+  private static void proposeLargeEntries(AtomixLog log) throws Exception {
     byte[] large = new byte[100_000];
     java.util.Arrays.fill(large, (byte) 'x');
     for (int i = 0; i < ENTRIES; i++) {
@@ -174,13 +174,13 @@ class InterruptedSnapshotTest {
           public Snapshot takeSnapshot() throws IOException {
             Snapshot now = super.takeSnapshot();
             return to -> {
-              PausingStateMachine.pass(writing, go);
+              PausingStateMachine.signalAndWait(writing, go);
               now.writeTo(to);
             };
           }
         };
     Path where = directory.resolve("meanwhile");
-    AtomixLog log = new AtomixLog(at(where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {
       log.start(machine, new RecordingListener());
       log.propose(new byte[] {'a'}).get(20, TimeUnit.SECONDS);
@@ -204,7 +204,7 @@ class InterruptedSnapshotTest {
   @Test
   void nextSnapshotDeletesQuarantinedDamagedSnapshot() throws Exception {
     Path where = directory.resolve("aside");
-    AtomixLog log = new AtomixLog(at(where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {
       log.start(new RecordingMachine(), new RecordingListener());
       Path damaged = Files.write(where.resolve("ssyncd-1.snapshot.damaged"), new byte[] {'a'});
@@ -221,11 +221,11 @@ class InterruptedSnapshotTest {
   void crashAtAnyStageOfSnapshotLosesNoEntries() throws Exception {
     Path where = directory.resolve("taking");
     PausingStateMachine machine = new PausingStateMachine();
-    AtomixLog log = new AtomixLog(at(where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     List<Path> copies = new java.util.ArrayList<>();
     try {
       log.start(machine, new RecordingListener());
-      fill(log);
+      proposeLargeEntries(log);
       Future<Void> taken = log.snapshot();
       assertThat(machine.atStart.await(20, TimeUnit.SECONDS)).isTrue();
       copies.add(copy(where, "begun"));
@@ -253,10 +253,10 @@ class InterruptedSnapshotTest {
     PausingStateMachine machine = new PausingStateMachine();
     machine.fails = true;
     RecordingListener listener = new RecordingListener();
-    AtomixLog log = new AtomixLog(at(where), AtomixLogTest.SMALL);
+    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {
       log.start(machine, listener);
-      fill(log);
+      proposeLargeEntries(log);
       var unused = log.snapshot();
       machine.pastStart.countDown();
       machine.pastHalf.countDown();
@@ -265,7 +265,7 @@ class InterruptedSnapshotTest {
     } finally {
       log.abort();
     }
-    awaitPort();
+    awaitPortReleased();
     assertRecoversAllEntries(where, ENTRIES);
   }
 

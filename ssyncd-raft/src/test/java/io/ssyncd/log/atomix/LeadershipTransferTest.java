@@ -86,23 +86,23 @@ class LeadershipTransferTest {
    * Makes each member publish its rank, and makes all members choose successors by that rank
    * instead of by name.
    */
-  private static void rank(LogCluster cluster, Node leader, List<String> worstFirst) {
+  private static void publishRanks(LogCluster cluster, Node leader, List<String> worstFirst) {
     for (Node node : cluster.all()) {
-      String merit = String.valueOf(worstFirst.indexOf(node.name()));
-      node.log().publish(merit.getBytes(StandardCharsets.UTF_8));
-      node.log().preferHeirs(Comparator.comparing(LeadershipTransferTest::published));
+      String rankText = String.valueOf(worstFirst.indexOf(node.name()));
+      node.log().publish(rankText.getBytes(StandardCharsets.UTF_8));
+      node.log().preferHeirs(Comparator.comparing(LeadershipTransferTest::statusMessageOf));
     }
     await()
         .atMost(LogCluster.TIMEOUT)
         .until(
             () ->
                 leader.log().members().stream()
-                    .allMatch(member -> member.reachable() && !published(member).isEmpty()));
+                    .allMatch(member -> member.reachable() && !statusMessageOf(member).isEmpty()));
   }
 
-  private static String published(LogMember member) {
-    byte[] notice = member.notice();
-    return notice == null ? "" : new String(notice, StandardCharsets.UTF_8);
+  private static String statusMessageOf(LogMember member) {
+    byte[] statusMessage = member.notice();
+    return statusMessage == null ? "" : new String(statusMessage, StandardCharsets.UTF_8);
   }
 
   private static Node nonWitnessLeader(LogCluster cluster) throws Exception {
@@ -123,7 +123,7 @@ class LeadershipTransferTest {
     try (LogCluster cluster = cluster()) {
       Node leader = nonWitnessLeader(cluster);
       List<String> successors = successors(leader);
-      rank(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
+      publishRanks(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
       long term = leader.log().status().term();
       cluster.stop(leader.name());
       assertThat(cluster.leader().name()).isEqualTo(successors.get(1));
@@ -136,7 +136,7 @@ class LeadershipTransferTest {
     try (LogCluster cluster = cluster()) {
       Node leader = nonWitnessLeader(cluster);
       List<String> successors = successors(leader);
-      rank(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
+      publishRanks(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
       RecordingListener others = cluster.node(successors.get(0)).listener();
       long term = leader.log().status().term();
       leader.log().removeMember(leader.name(), false).get();

@@ -53,28 +53,28 @@ class LogBoundTest {
   @Tag("long")
   @Test
   void diskUsageStaysBoundedWhileSameKeysChange() throws Exception {
-    update(1_000_000);
+    runUpdatesAndAssertDiskBound(1_000_000);
   }
 
   @Test
   @Tag("share-3")
   void diskUsageStaysBoundedForAWeekOfUpdates() throws Exception {
-    update(20_000_000);
+    runUpdatesAndAssertDiskBound(20_000_000);
   }
 
-  private void update(int updates) throws Exception {
+  private void runUpdatesAndAssertDiskBound(int updates) throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     log.info("-Dssyncd.seed={}", seed);
     SplittableRandom random = new SplittableRandom(seed);
-    LogConfig shape = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
+    LogConfig baseConfig = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
     LogConfig config =
         new LogConfig(
-            shape.member(),
+            baseConfig.member(),
             directory.resolve("log"),
-            shape.cluster(),
-            shape.members(),
-            shape.electionTimeout(),
-            shape.heartbeat(),
+            baseConfig.cluster(),
+            baseConfig.members(),
+            baseConfig.electionTimeout(),
+            baseConfig.heartbeat(),
             Durability.OS);
     SessionTable table = new SessionTable();
     long largest = 0;
@@ -89,7 +89,7 @@ class LogBoundTest {
         }
         Committed committed = commit(raft, batch.encode("m1", epoch, done / BATCH + 1));
         assertThat(committed.outcome()).isEqualTo(Outcome.APPLIED);
-        largest = Math.max(largest, bytes());
+        largest = Math.max(largest, diskUsageBytes());
         assertThat(largest).as("seed %d, after %d updates", seed, done).isLessThan(BOUND);
       }
       assertThat(raft.figures().snapshotIndex()).isPositive();
@@ -114,7 +114,7 @@ class LogBoundTest {
     return raft.propose(entry).get(60, TimeUnit.SECONDS);
   }
 
-  private long bytes() {
+  private long diskUsageBytes() {
     long bytes = 0;
     File[] files = directory.resolve("log").toFile().listFiles();
     for (File file : files == null ? new File[0] : files) {

@@ -32,7 +32,7 @@ final class LogOracle {
   private long sequence;
   private long acknowledged;
   private int acknowledgements;
-  private @Nullable String broken;
+  private @Nullable String violation;
 
   private record Applied(int length, int hash, Outcome outcome, String digest) {}
 
@@ -45,7 +45,7 @@ final class LogOracle {
     private long statusApplied;
     private long statusCommitted;
     private long term;
-    private boolean over;
+    private boolean stopped;
 
     Incarnation(String member) {
       this.member = member;
@@ -58,26 +58,26 @@ final class LogOracle {
 
   /** Returns a description of the first violated invariant, or null if there is none. */
   synchronized @Nullable String firstViolation() {
-    return broken;
+    return violation;
   }
 
   synchronized void recordViolation(String what) {
-    if (broken == null) {
-      broken = what;
+    if (violation == null) {
+      violation = what;
     }
   }
 
-  synchronized void applied(
-      Incarnation life, long index, byte[] bytes, Outcome outcome, String digestAfter) {
+  synchronized void onEntryApplied(
+      Incarnation incarnation, long index, byte[] bytes, Outcome outcome, String digestAfter) {
     Applied now = new Applied(bytes.length, Arrays.hashCode(bytes), outcome, digestAfter);
     long before = history.lowerKey(index);
-    if (before != life.last) {
+    if (before != incarnation.last) {
       recordViolation(
-          life.member
+          incarnation.member
               + " applies index "
               + index
               + " after "
-              + life.last
+              + incarnation.last
               + "; before it comes "
               + before);
     }
@@ -85,7 +85,7 @@ final class LogOracle {
     if (known == null) {
       if (index < history.lastKey()) {
         recordViolation(
-            life.member
+            incarnation.member
                 + " applies index "
                 + index
                 + ", which a member that applied "
@@ -96,9 +96,9 @@ final class LogOracle {
       checkOutcome(index, bytes, outcome);
     } else if (!known.equals(now)) {
       recordViolation(
-          life.member + " has " + now + " at index " + index + ", another one had " + known);
+          incarnation.member + " has " + now + " at index " + index + ", another one had " + known);
     }
-    life.last = index;
+    incarnation.last = index;
   }
 
   /**
@@ -130,9 +130,9 @@ final class LogOracle {
 
   private void checkOutcome(long index, Entry.Batch batch, Outcome outcome) {
     Batch id = new Batch(batch.ingester(), batch.epoch(), batch.sequence());
-    boolean reigns = batch.epoch() == epoch && batch.ingester().equals(ingester);
+    boolean isCurrentEpoch = batch.epoch() == epoch && batch.ingester().equals(ingester);
     if (outcome == Outcome.APPLIED) {
-      if (!reigns) {
+      if (!isCurrentEpoch) {
         recordViolation(id + " took effect at " + index + ", and the epoch is " + epoch);
       } else if (batch.sequence() != sequence + 1) {
         recordViolation(id + " took effect at " + index + " after sequence " + sequence);
@@ -141,7 +141,7 @@ final class LogOracle {
         recordViolation(id + " took effect a second time, at " + index);
       }
       sequence = batch.sequence();
-    } else if (reigns && batch.sequence() == sequence + 1) {
+    } else if (isCurrentEpoch && batch.sequence() == sequence + 1) {
       recordViolation(id + " is the next one and is " + outcome + " at " + index);
     }
   }
@@ -155,23 +155,34 @@ final class LogOracle {
     return first;
   }
 
-  synchronized void restored(Incarnation life, long index, String digest) {
+  synchronized void onSnapshotLoaded(Incarnation incarnation, long index, String digest) {
     Applied known = history.get(index);
     if (known == null || !known.digest.equals(digest)) {
       recordViolation(
-          life.member + " has read a snapshot with " + digest + " at " + index + ", not " + known);
+          incarnation.member
+              + " has read a snapshot with "
+              + digest
+              + " at "
+              + index
+              + ", not "
+              + known);
     }
-    if (index < life.last) {
-      recordViolation(life.member + " went back from " + life.last + " to a snapshot at " + index);
+    if (index < incarnation.last) {
+      recordViolation(
+          incarnation.member
+              + " went back from "
+              + incarnation.last
+              + " to a snapshot at "
+              + index);
     }
-    life.last = index;
+    incarnation.last = index;
   }
 
   /**
    * Records that a proposal was acknowledged, and checks that the same entry was applied at that
    * index.
    */
-  synchronized void acknowledged(String member, long index, byte[] bytes, Outcome outcome) {
+  synchronized void onAcknowledged(String member, long index, byte[] bytes, Outcome outcome) {
     Applied known = history.get(index);
     if (known == null
         || known.length != bytes.length
@@ -187,16 +198,16 @@ final class LogOracle {
   }
 
   /** Returns the highest log index that was acknowledged to any proposer. */
-  synchronized long acknowledged() {
+  synchronized long lastAcknowledgedIndex() {
     return acknowledged;
   }
 
-  synchronized int acknowledgements() {
+  synchronized int acknowledgementCount() {
     return acknowledgements;
   }
 
-  synchronized long applied(Incarnation life) {
-    return life.last;
+  synchronized long lastAppliedIndex(Incarnation incarnation) {
+    return incarnation.last;
   }
 
   synchronized long lastIndex() {
@@ -207,30 +218,30 @@ final class LogOracle {
    * Checks that a completed read barrier covers {@code known}, the highest index acknowledged
    * before the barrier was requested.
    */
-  synchronized void onBarrierCompleted(Incarnation life, long index, long known) {
-    if (!life.over && (index < known || life.last < index)) {
+  synchronized void onBarrierCompleted(Incarnation incarnation, long index, long known) {
+    if (!incarnation.stopped && (index < known || incarnation.last < index)) {
       recordViolation(
           String.format(
               "a barrier of %s says %d; acknowledged before it was %d, applied there is %d",
-              life.member, index, known, life.last));
+              incarnation.member, index, known, incarnation.last));
     }
   }
 
-  synchronized void onBecameLeader(Incarnation life, long term) {
-    onLeaderReported(life, life.member, term);
+  synchronized void onBecameLeader(Incarnation incarnation, long term) {
+    onLeaderReported(incarnation, incarnation.member, term);
   }
 
   /**
    * Records which leader a member reports for a term, and checks that each term has only one leader
    * (Raft paper, section 5.2).
    */
-  synchronized void onLeaderReported(Incarnation life, String leader, long term) {
+  synchronized void onLeaderReported(Incarnation incarnation, String leader, long term) {
     String known = leaders.putIfAbsent(term, leader);
     if (known != null && !known.equals(leader)) {
       recordViolation(
           String.format(
               "%s says that %s leads in term %d, in which %s does",
-              life.member, leader, term, known));
+              incarnation.member, leader, term, known));
     }
   }
 
@@ -242,7 +253,7 @@ final class LogOracle {
    * Records a vote read from a member's disk, and checks that the member votes only once per term
    * (Raft paper, section 5.2).
    */
-  synchronized void voted(String member, long term, String candidate) {
+  synchronized void onVote(String member, long term, String candidate) {
     if (candidate.isEmpty()) {
       return;
     }
@@ -258,39 +269,41 @@ final class LogOracle {
     votes.keySet().removeIf(vote -> vote.startsWith(member + " "));
   }
 
-  synchronized void onStatus(Incarnation life, long applied, long committed, long term) {
-    if (applied < life.statusApplied || committed < life.statusCommitted || term < life.term) {
+  synchronized void onStatus(Incarnation incarnation, long applied, long committed, long term) {
+    if (applied < incarnation.statusApplied
+        || committed < incarnation.statusCommitted
+        || term < incarnation.term) {
       recordViolation(
           String.format(
               "%s shows applied %d, committed %d, term %d after %d, %d, %d",
-              life.member,
+              incarnation.member,
               applied,
               committed,
               term,
-              life.statusApplied,
-              life.statusCommitted,
-              life.term));
+              incarnation.statusApplied,
+              incarnation.statusCommitted,
+              incarnation.term));
     }
-    life.statusApplied = applied;
-    life.statusCommitted = committed;
-    life.term = term;
+    incarnation.statusApplied = applied;
+    incarnation.statusCommitted = committed;
+    incarnation.term = term;
   }
 
-  synchronized void halted(Incarnation life, String why) {
-    if (!life.over) {
-      recordViolation(life.member + " has halted: " + why);
+  synchronized void onHalted(Incarnation incarnation, String why) {
+    if (!incarnation.stopped) {
+      recordViolation(incarnation.member + " has halted: " + why);
     }
   }
 
-  synchronized void onMemberStarted(Incarnation life) {
-    life.over = false;
+  synchronized void onMemberStarted(Incarnation incarnation) {
+    incarnation.stopped = false;
   }
 
   /**
    * Stops checking the member's halts and read barriers. Entries that the member still applies are
    * checked as before.
    */
-  synchronized void onMemberStopped(Incarnation life) {
-    life.over = true;
+  synchronized void onMemberStopped(Incarnation incarnation) {
+    incarnation.stopped = true;
   }
 }

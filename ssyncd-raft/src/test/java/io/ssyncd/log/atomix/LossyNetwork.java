@@ -27,7 +27,7 @@ final class LossyNetwork implements PartitionFilter {
 
   @Override
   public boolean allowsMessage(String from, String to) {
-    return link(from, to).passes();
+    return link(from, to).allowsMessage();
   }
 
   @Override
@@ -50,7 +50,7 @@ final class LossyNetwork implements PartitionFilter {
     /**
      * Returns false to drop a message. Called both when the message is sent and when it arrives.
      */
-    synchronized boolean passes() {
+    synchronized boolean allowsMessage() {
       return left == 0 || random.nextInt(10) != 0;
     }
 

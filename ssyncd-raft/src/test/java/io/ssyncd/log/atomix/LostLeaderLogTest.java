@@ -34,7 +34,7 @@ class LostLeaderLogTest {
       String successor = cluster.followers().get(0).name();
       first.propose("before");
       cluster.awaitConvergence();
-      try (CapturedLog log = CapturedLog.of(LeaderChangeLogger.class)) {
+      try (CapturedLog log = CapturedLog.startCapturing(LeaderChangeLogger.class)) {
         first.log().transfer(successor).get(30, TimeUnit.SECONDS);
         cluster.leader().propose("after the handover");
         cluster.awaitConvergence();

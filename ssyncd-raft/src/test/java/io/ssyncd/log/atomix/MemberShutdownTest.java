@@ -42,7 +42,7 @@ class MemberShutdownTest {
 
   @Test
   void releasesAllResourcesEvenIfServerShutdownThrows() throws Exception {
-    String host = LoopbackNetwork.unused().address(1);
+    String host = LoopbackNetwork.findUnused().address(1);
     LogConfig.MemberAddress address =
         new LogConfig.MemberAddress(host, LoopbackNetwork.PORT, false);
     LogConfig config =
@@ -89,10 +89,10 @@ class MemberShutdownTest {
       assertThat(bound.isBound()).as("the transport's port is free").isTrue();
     }
     // Once the member's threads have exited, its files are closed too.
-    await().atMost(LogCluster.TIMEOUT).until(() -> threads() == 0);
+    await().atMost(LogCluster.TIMEOUT).until(() -> memberThreadCount() == 0);
   }
 
-  private static long threads() {
+  private static long memberThreadCount() {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.getName().matches("(ssyncd|raft)-.*" + NAME + ".*"))
         .count();

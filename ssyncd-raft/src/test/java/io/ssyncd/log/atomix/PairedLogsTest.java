@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PairedLogsTest {
   @TempDir Path dir;
 
-  private final LoopbackNetwork network = LoopbackNetwork.unused();
+  private final LoopbackNetwork network = LoopbackNetwork.findUnused();
   private final List<AtomixLog> started = new ArrayList<>();
 
   @AfterEach
@@ -47,7 +47,10 @@ class PairedLogsTest {
   }
 
   private LogConfig config(
-      String cluster, String name, SortedMap<String, MemberAddress> members, boolean alone) {
+      String cluster,
+      String name,
+      SortedMap<String, MemberAddress> members,
+      boolean forceNewCluster) {
     return new LogConfig(
             name,
             dir.resolve(name),
@@ -56,7 +59,7 @@ class PairedLogsTest {
             Duration.ofMillis(500),
             Duration.ofMillis(100),
             Durability.OS)
-        .withPairing(new LogConfig.Pairing(Optional.empty(), alone));
+        .withPairing(new LogConfig.Pairing(Optional.empty(), forceNewCluster));
   }
 
   private AtomixLog start(LogConfig config) throws Exception {
@@ -66,10 +69,15 @@ class PairedLogsTest {
     return log;
   }
 
-  private AtomixLog startSingleMember(String cluster, String name, int host, boolean again)
-      throws Exception {
+  private AtomixLog startSingleMember(
+      String cluster, String name, int host, boolean forceNewCluster) throws Exception {
     AtomixLog log =
-        start(config(cluster, name, new TreeMap<>(java.util.Map.of(name, address(host))), again));
+        start(
+            config(
+                cluster,
+                name,
+                new TreeMap<>(java.util.Map.of(name, address(host))),
+                forceNewCluster));
     await().atMost(Duration.ofSeconds(30)).until(() -> log.status().role() == Role.LEADER);
     return log;
   }
@@ -87,7 +95,7 @@ class PairedLogsTest {
         .ignoreExceptions()
         .until(
             () -> requestJoin(host, name, to, null),
-            answer -> answer.code() == Introduced.Code.MEMBER);
+            joinResponse -> joinResponse.code() == Introduced.Code.MEMBER);
   }
 
   private static void propose(AtomixLog log, String text) throws Exception {
@@ -110,11 +118,12 @@ class PairedLogsTest {
     AtomixLog a = startSingleMember("pair-1", "host", 1, false);
     propose(a, "before");
 
-    Introduced answer = join(2, "host", 1);
+    Introduced joinResponse = join(2, "host", 1);
 
-    assertThat(answer.name()).as("hosts may be called alike").isEqualTo("host-2");
-    assertThat(answer.cluster()).isEqualTo("pair-1");
-    AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
+    assertThat(joinResponse.name()).as("hosts may be called alike").isEqualTo("host-2");
+    assertThat(joinResponse.cluster()).isEqualTo("pair-1");
+    AtomixLog b =
+        start(config(joinResponse.cluster(), joinResponse.name(), joinResponse.members(), false));
     awaitVoters(a, 2);
     propose(b, "from the second");
     Introduced third = requestJoin(3, "host", 1, null);
@@ -131,8 +140,9 @@ class PairedLogsTest {
   @Test
   void removedPeerCannotRejoinAutomatically() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "a", 1, false);
-    Introduced answer = join(2, "b", 1);
-    AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
+    Introduced joinResponse = join(2, "b", 1);
+    AtomixLog b =
+        start(config(joinResponse.cluster(), joinResponse.name(), joinResponse.members(), false));
     awaitVoters(a, 2);
     a.removeMember("b", false).get(20, java.util.concurrent.TimeUnit.SECONDS);
     b.close();
@@ -144,8 +154,9 @@ class PairedLogsTest {
   @Test
   void survivorFormsNewClusterFromItsLog() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "a", 1, false);
-    Introduced answer = join(2, "b", 1);
-    AtomixLog b = start(config(answer.cluster(), answer.name(), answer.members(), false));
+    Introduced joinResponse = join(2, "b", 1);
+    AtomixLog b =
+        start(config(joinResponse.cluster(), joinResponse.name(), joinResponse.members(), false));
     awaitVoters(a, 2);
     awaitVoters(b, 2);
     for (int i = 0; i < 20; i++) {
@@ -165,7 +176,7 @@ class PairedLogsTest {
 
     Introduced refused = requestJoin(1, "a", 2, "pair-1");
     assertThat(refused.code()).isEqualTo(Introduced.Code.OTHER_CLUSTER);
-    SortedMap<String, MemberAddress> both = new TreeMap<>(answer.members());
+    SortedMap<String, MemberAddress> both = new TreeMap<>(joinResponse.members());
     AtomixLog old = start(config("pair-1", "a", both, false));
     await()
         .atMost(Duration.ofSeconds(30))
@@ -195,7 +206,7 @@ class PairedLogsTest {
   void rejectsJoinRequestWithoutUsableIpAddress() throws Exception {
     AtomixLog log = startSingleMember("pair-1", "a", 1, false);
     for (String host : List.of("0.0.0.0", "::", "example.org", "a b")) {
-      Introduction who =
+      Introduction joinRequest =
           new Introduction(Optional.empty(), "x", new MemberAddress(host, 7777, false));
       assertThatExceptionOfType(IOException.class)
           .isThrownBy(
@@ -205,7 +216,7 @@ class PairedLogsTest {
                       java.net.InetAddress.getByName(network.address(2)),
                       new InetSocketAddress(network.address(1), LoopbackNetwork.PORT),
                       Optional.empty(),
-                      who.encode()));
+                      joinRequest.encode()));
     }
     assertThat(names(log)).containsExactly("a");
   }

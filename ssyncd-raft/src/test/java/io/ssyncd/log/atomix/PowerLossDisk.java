@@ -35,29 +35,29 @@ public final class PowerLossDisk implements LogSyncer.Disk {
   private final Path live;
   private final Path copy;
   private final SegmentDisk disk;
-  private boolean copies;
-  private boolean whole;
-  private boolean gone;
+  private boolean trackingSyncs;
+  private boolean hasCompleteCopy;
+  private boolean powerLost;
   private volatile long stallMillis;
 
   PowerLossDisk(Path live) {
     this.live = live;
     this.copy = live.resolveSibling(live.getFileName() + ".synced");
-    this.disk = new SegmentDisk(live, LogFiles.PREFIX, new Copies());
+    this.disk = new SegmentDisk(live, LogFiles.PREFIX, new CopyOnSync());
   }
 
   /** Simulates a sync by copying the file to the directory that survives a power loss. */
-  private final class Copies implements SegmentDisk.FileSync {
+  private final class CopyOnSync implements SegmentDisk.FileSync {
     @Override
     public void syncFile(Path file) throws IOException {
-      if (copies) {
-        copyIfThere(file);
+      if (trackingSyncs) {
+        copyIfExists(file);
       }
     }
 
     @Override
     public void syncDirectory(Path directory) throws IOException {
-      if (copies) {
+      if (trackingSyncs) {
         for (String name : list(copy, LOG)) {
           if (Files.notExists(live.resolve(name))) {
             Files.delete(copy.resolve(name));
@@ -74,7 +74,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
       stallMillis = 0;
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(stall));
     }
-    if (gone) {
+    if (powerLost) {
       throw new IOException("no power");
     }
     disk.sync();
@@ -95,12 +95,12 @@ public final class PowerLossDisk implements LogSyncer.Disk {
    * have reached the disk without a sync.
    */
   synchronized void startTrackingSyncs() throws IOException {
-    if (!copies) {
+    if (!trackingSyncs) {
       Files.createDirectories(copy);
-      copies = true;
+      trackingSyncs = true;
       disk.beforeTruncation();
       disk.sync();
-      whole = true;
+      hasCompleteCopy = true;
     }
   }
 
@@ -108,17 +108,17 @@ public final class PowerLossDisk implements LogSyncer.Disk {
    * Makes all further syncs fail. Returns false and does nothing if syncs were not being tracked.
    */
   synchronized boolean cutPower() {
-    gone = whole;
-    return whole;
+    powerLost = hasCompleteCopy;
+    return hasCompleteCopy;
   }
 
   /**
    * Replaces the stopped member's directory with the synced data plus a random part of the unsynced
    * data. Files other than log segments are kept intact, because they are synced when written.
    */
-  synchronized void restoreAfterPowerLoss(Random chance) throws IOException {
+  synchronized void restoreAfterPowerLoss(Random random) throws IOException {
     for (String name : list(live, ALL_BUT_LOG)) {
-      copyIfThere(live.resolve(name));
+      copyIfExists(live.resolve(name));
     }
     for (String name : list(copy, ALL_BUT_LOG)) {
       if (Files.notExists(live.resolve(name))) {
@@ -127,9 +127,9 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     }
     Set<String> logs = list(copy, LOG);
     logs.addAll(list(live, LOG));
-    boolean named = chance.nextBoolean();
+    boolean directoryChangesSurvive = random.nextBoolean();
     for (String name : logs) {
-      mix(copy.resolve(name), live.resolve(name), named, chance);
+      mergeUnsyncedPages(copy.resolve(name), live.resolve(name), directoryChangesSurvive, random);
     }
     delete(live);
     Files.move(copy, live);
@@ -139,12 +139,13 @@ public final class PowerLossDisk implements LogSyncer.Disk {
    * Computes a segment's content after a power loss. File creations and deletions survive all
    * together or not at all, while each unsynced page survives independently.
    */
-  private static void mix(Path synced, Path written, boolean named, Random chance)
+  private static void mergeUnsyncedPages(
+      Path synced, Path written, boolean directoryChangesSurvive, Random random)
       throws IOException {
     byte[] then = read(synced);
     byte[] now = read(written);
     boolean same = Arrays.equals(then, 0, IDENTITY_BYTES, now, 0, IDENTITY_BYTES);
-    if (!same && !named) {
+    if (!same && !directoryChangesSurvive) {
       return;
     }
     if (Files.notExists(written)) {
@@ -153,7 +154,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     }
     byte[] mixed = same ? then : new byte[now.length];
     for (int at = 0; at < now.length; at += PAGE_BYTES) {
-      if (chance.nextBoolean()) {
+      if (random.nextBoolean()) {
         System.arraycopy(now, at, mixed, at, Math.min(PAGE_BYTES, now.length - at));
       }
     }
@@ -164,7 +165,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
     return Files.exists(file) ? Files.readAllBytes(file) : new byte[IDENTITY_BYTES];
   }
 
-  private void copyIfThere(Path file) throws IOException {
+  private void copyIfExists(Path file) throws IOException {
     try {
       Files.copy(file, copy.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING);
     } catch (NoSuchFileException e) {

@@ -46,7 +46,7 @@ public class PowerLossTest {
     private final Path live;
     private final Path shadow;
     private final SegmentDisk disk;
-    private boolean gone;
+    private boolean powerLost;
 
     ShadowDisk(Path live, Path shadow) throws IOException {
       this.live = live;
@@ -57,7 +57,7 @@ public class PowerLossTest {
 
     @Override
     public synchronized void sync() throws IOException {
-      if (gone) {
+      if (powerLost) {
         throw new IOException("no power");
       }
       disk.sync();
@@ -70,8 +70,8 @@ public class PowerLossTest {
      * Makes further syncs fail, and copies the files other than log segments, because those are
      * synced when written.
      */
-    synchronized void lose() throws IOException {
-      gone = true;
+    synchronized void cutPower() throws IOException {
+      powerLost = true;
       try (DirectoryStream<Path> files =
           Files.newDirectoryStream(live, file -> !file.toString().endsWith(".log"))) {
         copy(files);
@@ -96,13 +96,13 @@ public class PowerLossTest {
       Path shadow = shadowOf(config.directory());
       ShadowDisk disk = new ShadowDisk(config.directory(), shadow);
       disks.put(config.member(), disk);
-      return new AtomixLog(fsync(config), AtomixLogTest.SMALL, network, synced ? disk : null);
+      return new AtomixLog(withFsync(config), AtomixLogTest.SMALL, network, synced ? disk : null);
     } catch (IOException e) {
       throw new IllegalStateException(e);
     }
   }
 
-  private static LogConfig fsync(LogConfig config) {
+  private static LogConfig withFsync(LogConfig config) {
     return new LogConfig(
         config.member(),
         config.directory(),
@@ -121,7 +121,7 @@ public class PowerLossTest {
    * Proposes the first entry after a restart, retrying because leadership can change on a busy
    * machine.
    */
-  private static void begin(LogCluster cluster, String entry) {
+  private static void proposeWithRetries(LogCluster cluster, String entry) {
     await().atMost(LONG).ignoreExceptions().until(() -> cluster.leader().propose(entry) != null);
   }
 
@@ -129,7 +129,8 @@ public class PowerLossTest {
    * Proposes entries, cuts the power of all members partway through, and returns the acknowledged
    * entries.
    */
-  private List<String> lose(LogCluster cluster, int round, int count) throws Exception {
+  private List<String> proposeAndCutPower(LogCluster cluster, int round, int count)
+      throws Exception {
     List<String> acknowledged = new CopyOnWriteArrayList<>();
     AtomicInteger answered = new AtomicInteger();
     Node leader = cluster.leader();
@@ -149,7 +150,7 @@ public class PowerLossTest {
     }
     List<String> known = List.copyOf(acknowledged);
     for (ShadowDisk disk : disks.values()) {
-      disk.lose();
+      disk.cutPower();
     }
     return known;
   }
@@ -176,14 +177,14 @@ public class PowerLossTest {
     try (LogCluster cluster = cluster(true)) {
       for (int round = 0; round < ROUNDS; round++) {
         cluster.startAll();
-        begin(cluster, "begin of round " + round);
+        proposeWithRetries(cluster, "begin of round " + round);
         cluster.awaitConvergence();
         for (Node node : cluster.all()) {
           assertThat(node.machine().entries())
               .as("seed %d, %s in round %d", seed, node.name(), round)
               .containsAll(acknowledged);
         }
-        acknowledged.addAll(lose(cluster, round, 1 + random.nextInt(MOST_ENTRIES)));
+        acknowledged.addAll(proposeAndCutPower(cluster, round, 1 + random.nextInt(MOST_ENTRIES)));
         restore(cluster);
       }
     }
@@ -193,11 +194,11 @@ public class PowerLossTest {
   @Test
   void powerLossDropsEntriesThatWereNotSynced() throws Exception {
     try (LogCluster cluster = cluster(false).startAll()) {
-      List<String> acknowledged = lose(cluster, 0, 10);
+      List<String> acknowledged = proposeAndCutPower(cluster, 0, 10);
       assertThat(acknowledged).isNotEmpty();
       restore(cluster);
       cluster.startAll();
-      begin(cluster, "begin");
+      proposeWithRetries(cluster, "begin");
       cluster.awaitConvergence();
       assertThat(cluster.leader().machine().entries()).doesNotContainAnyElementsOf(acknowledged);
     }

@@ -50,21 +50,21 @@ class RandomFaultRegressionTest {
       leader.propose("after the snapshot");
       Node back = cluster.start(away);
       cluster.awaitConvergence();
-      assertThat(back.machine().restores()).isPositive();
+      assertThat(back.machine().restoreCount()).isPositive();
 
       cluster.kill(away);
-      empty(directory.resolve(away));
+      deleteFilesIn(directory.resolve(away));
       assertThat(cluster.leader()).isSameAs(leader);
       leader.propose("before it is back");
       Node emptied = cluster.start(away);
       leader.propose("after it is back");
       cluster.awaitConvergence();
-      assertThat(emptied.machine().restores()).isPositive();
+      assertThat(emptied.machine().restoreCount()).isPositive();
       assertThat(emptied.machine().size()).isEqualTo(23);
     }
   }
 
-  private static void empty(Path log) throws IOException {
+  private static void deleteFilesIn(Path log) throws IOException {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(log)) {
       for (Path file : files) {
         Files.delete(file);

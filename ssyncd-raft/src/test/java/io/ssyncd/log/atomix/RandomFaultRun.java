@@ -30,11 +30,11 @@ import org.slf4j.LoggerFactory;
  */
 final class RandomFaultRun implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RandomFaultRun.class);
-  private static final int TRACED = 120;
-  private static final int REMEMBERED = 40;
-  private static final int MOST_IN_FLIGHT = 100;
+  private static final int MAX_TRACE_LINES = 120;
+  private static final int MAX_REMEMBERED_PROPOSALS = 40;
+  private static final int MAX_IN_FLIGHT = 100;
 
-  private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
+  private static final long ACKNOWLEDGEMENT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
   /** After all faults are healed, every member must catch up within this time or the run fails. */
   private static final long CONVERGENCE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
@@ -43,11 +43,11 @@ final class RandomFaultRun implements AutoCloseable {
 
   private final LogOracle oracle = new LogOracle();
   private final FaultyCluster cluster;
-  private final RandomRecords drawn;
+  private final RandomRecords randomRecords;
   private final String replay;
   private final int members;
   private final long begun = System.nanoTime();
-  private long longestRest;
+  private long longestConvergenceNanos;
   private final Deque<String> trace = new ArrayDeque<>();
   private final Deque<byte[]> proposed = new ArrayDeque<>();
   private final Map<String, IngestEpoch> epochs = new TreeMap<>();
@@ -63,8 +63,8 @@ final class RandomFaultRun implements AutoCloseable {
     long sequence;
   }
 
-  RandomFaultRun(Path directory, int members, RandomRecords drawn, String replay) {
-    this.drawn = drawn;
+  RandomFaultRun(Path directory, int members, RandomRecords randomRecords, String replay) {
+    this.randomRecords = randomRecords;
     this.replay = replay;
     this.members = members;
     cluster = new FaultyCluster(directory, members, oracle, this::trace);
@@ -77,28 +77,28 @@ final class RandomFaultRun implements AutoCloseable {
   void run(int steps) throws IOException {
     cluster.names().forEach(cluster::start);
     for (int number = 1; number <= steps; number++) {
-      RandomFaultStep step = RandomFaultStep.draw(number, members, drawn);
+      RandomFaultStep step = RandomFaultStep.pickRandom(number, members, randomRecords);
       trace(step.toString());
       execute(step);
       counts.merge(step.action(), 1, Integer::sum);
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(step.pauseMillis()));
       cluster.reportStatusToOracle();
-      check(number);
+      assertNoViolation(number);
     }
     healAndAwaitConvergence();
-    check(steps);
+    assertNoViolation(steps);
     log.info(
         "{} steps in {} ms: {} entries, {} acknowledged, {} terms, at rest after {} ms at most; {}",
         steps,
         TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun),
         oracle.lastIndex(),
-        oracle.acknowledgements(),
+        oracle.acknowledgementCount(),
         oracle.leaderTermCount(),
-        TimeUnit.NANOSECONDS.toMillis(longestRest),
+        TimeUnit.NANOSECONDS.toMillis(longestConvergenceNanos),
         counts);
   }
 
-  private void check(int number) {
+  private void assertNoViolation(int number) {
     String broken = oracle.firstViolation();
     if (broken != null) {
       List<String> lines = new ArrayList<>();
@@ -116,7 +116,7 @@ final class RandomFaultRun implements AutoCloseable {
     long at = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
     synchronized (trace) {
       trace.addLast(String.format("%7d ms  %s", at, what));
-      if (trace.size() > TRACED) {
+      if (trace.size() > MAX_TRACE_LINES) {
         trace.removeFirst();
       }
     }
@@ -133,9 +133,9 @@ final class RandomFaultRun implements AutoCloseable {
           cluster.start(name(step.member()));
         }
       }
-      case WATCH_DISKS -> watchDisks();
-      case BLACKOUT -> blackout(step);
-      case BLACKOUT_AFTER_ANSWER -> blackoutAfterAnswer(step);
+      case WATCH_DISKS -> startTrackingSyncs();
+      case BLACKOUT -> cutPowerOfAllMembers(step);
+      case BLACKOUT_AFTER_ANSWER -> cutPowerAfterAcknowledgement(step);
       case WIPE -> wipe(name(step.member()));
       case ISOLATE -> cluster.network.isolate(name(step.member()), cluster.names());
       case ISOLATE_LEADER -> {
@@ -145,9 +145,10 @@ final class RandomFaultRun implements AutoCloseable {
         }
       }
       case ONE_WAY -> cluster.network.cutOneWay(name(step.member()), name(step.other()));
-      case SPLIT -> split(step.amount());
+      case SPLIT -> partitionNetwork(step.amount());
       case SLOW ->
-          cluster.network.slow(name(step.member()), name(step.other()), step.amount() % 120);
+          cluster.network.addRandomDelay(
+              name(step.member()), name(step.other()), step.amount() % 120);
       case HEAL -> cluster.network.heal();
       case CALM -> healAndAwaitConvergence();
       default -> {
@@ -161,8 +162,8 @@ final class RandomFaultRun implements AutoCloseable {
 
   private void execute(RandomFaultStep step, RunningMember member) throws IOException {
     switch (step.action()) {
-      case OPEN -> open(step, member);
-      case BATCH -> batch(step, member);
+      case OPEN -> openEpoch(step, member);
+      case BATCH -> proposeBatch(step, member);
       case COMMAND -> propose(member, new Entry.Command(step.request(), operation(step)));
       case MARK -> propose(member, new Entry.Mark(step.request()));
       case AGAIN -> {
@@ -193,15 +194,15 @@ final class RandomFaultRun implements AutoCloseable {
     }
   }
 
-  private void watchDisks() throws IOException {
+  private void startTrackingSyncs() throws IOException {
     for (RunningMember member : cluster.running()) {
       member.disk().startTrackingSyncs();
     }
   }
 
-  private void blackout(RandomFaultStep step) throws IOException {
+  private void cutPowerOfAllMembers(RandomFaultStep step) throws IOException {
     for (RunningMember member : cluster.running()) {
-      cluster.network.off(member.name());
+      cluster.network.disconnect(member.name());
     }
     for (RunningMember member : cluster.running()) {
       if (!cluster.losePower(member, step.amount() + member.name().hashCode())) {
@@ -214,44 +215,44 @@ final class RandomFaultRun implements AutoCloseable {
    * Cuts the power of all members right after an acknowledgement, to check that the entry was
    * already synced on a quorum.
    */
-  private void blackoutAfterAnswer(RandomFaultStep step) throws IOException {
+  private void cutPowerAfterAcknowledgement(RandomFaultStep step) throws IOException {
     RunningMember leader = cluster.leader();
     if (leader == null) {
       return;
     }
-    watchDisks();
+    startTrackingSyncs();
     CompletableFuture<Committed> answer = new CompletableFuture<>();
     byte[] mark = remember(EntryCodec.encode(new Entry.Mark(step.request())));
     cluster.propose(leader, mark, answer::complete);
-    if (await(System.nanoTime() + MOMENT_NANOS, answer::isDone)) {
-      blackout(step);
+    if (await(System.nanoTime() + ACKNOWLEDGEMENT_TIMEOUT_NANOS, answer::isDone)) {
+      cutPowerOfAllMembers(step);
     }
   }
 
   private void propose(RunningMember member, Entry entry) {
-    if (cluster.inFlight.get() < MOST_IN_FLIGHT) {
+    if (cluster.inFlight.get() < MAX_IN_FLIGHT) {
       cluster.propose(member, remember(EntryCodec.encode(entry)), done -> {});
     }
   }
 
   private byte[] remember(byte[] bytes) {
     proposed.addLast(bytes);
-    if (proposed.size() > REMEMBERED) {
+    if (proposed.size() > MAX_REMEMBERED_PROPOSALS) {
       proposed.removeFirst();
     }
     return bytes;
   }
 
-  private void open(RandomFaultStep step, RunningMember member) {
-    IngestEpoch reign = new IngestEpoch();
-    epochs.put(member.name(), reign);
+  private void openEpoch(RandomFaultStep step, RunningMember member) {
+    IngestEpoch ingestEpoch = new IngestEpoch();
+    epochs.put(member.name(), ingestEpoch);
     byte[] bytes = remember(EntryCodec.encode(new Entry.Open(member.name(), step.request())));
     cluster.propose(
         member,
         bytes,
         done -> {
           if (done.outcome() == Outcome.APPLIED) {
-            reign.epoch = done.index();
+            ingestEpoch.epoch = done.index();
           }
         });
   }
@@ -260,13 +261,15 @@ final class RandomFaultRun implements AutoCloseable {
    * Proposes a batch in the member's own last epoch, even if another member has opened a newer
    * epoch since.
    */
-  private void batch(RandomFaultStep step, RunningMember member) {
-    IngestEpoch reign = epochs.get(member.name());
-    if (reign == null) {
-      open(step, member);
-    } else if (reign.epoch != 0) {
+  private void proposeBatch(RandomFaultStep step, RunningMember member) {
+    IngestEpoch ingestEpoch = epochs.get(member.name());
+    if (ingestEpoch == null) {
+      openEpoch(step, member);
+    } else if (ingestEpoch.epoch != 0) {
       propose(
-          member, new Entry.Batch(member.name(), reign.epoch, ++reign.sequence, step.mutations()));
+          member,
+          new Entry.Batch(
+              member.name(), ingestEpoch.epoch, ++ingestEpoch.sequence, step.mutations()));
     }
   }
 
@@ -280,7 +283,7 @@ final class RandomFaultRun implements AutoCloseable {
   }
 
   /** Partitions the members into two groups. Bit i of the pattern selects the group of member i. */
-  private void split(int pattern) {
+  private void partitionNetwork(int pattern) {
     for (int i = 0; i < members; i++) {
       for (int j = 0; j < members; j++) {
         if ((pattern >> i & 1) != (pattern >> j & 1)) {
@@ -302,9 +305,9 @@ final class RandomFaultRun implements AutoCloseable {
       }
     }
     long since = System.nanoTime();
-    boolean rests = awaitConvergence();
-    longestRest = Math.max(longestRest, System.nanoTime() - since);
-    if (!rests && oracle.firstViolation() == null) {
+    boolean converged = awaitConvergence();
+    longestConvergenceNanos = Math.max(longestConvergenceNanos, System.nanoTime() - since);
+    if (!converged && oracle.firstViolation() == null) {
       oracle.recordViolation("without faults the members do not come to rest");
     }
   }
@@ -312,11 +315,11 @@ final class RandomFaultRun implements AutoCloseable {
   private boolean awaitConvergence() {
     long end = System.nanoTime() + CONVERGENCE_TIMEOUT_NANOS;
     return await(end, () -> cluster.inFlight.get() == 0)
-        && await(end, () -> cluster.running().stream().allMatch(this::passes))
+        && await(end, () -> cluster.running().stream().allMatch(this::completesSuccessfully))
         && await(end, this::haveAllCaughtUp);
   }
 
-  private static boolean passes(CompletableFuture<?> future) {
+  private static boolean completesSuccessfully(CompletableFuture<?> future) {
     try {
       future.get(5, TimeUnit.SECONDS);
       return true;
@@ -327,17 +330,17 @@ final class RandomFaultRun implements AutoCloseable {
     }
   }
 
-  private boolean passes(RunningMember member) {
-    return passes(cluster.barrier(member));
+  private boolean completesSuccessfully(RunningMember member) {
+    return completesSuccessfully(cluster.barrier(member));
   }
 
   private boolean haveAllCaughtUp() {
-    return cluster.running().stream().allMatch(this::hasAll);
+    return cluster.running().stream().allMatch(this::hasAppliedAllEntries);
   }
 
-  private boolean hasAll(RunningMember member) {
-    return oracle.applied(member.life()) == oracle.lastIndex()
-        && oracle.lastIndex() >= oracle.acknowledged();
+  private boolean hasAppliedAllEntries(RunningMember member) {
+    return oracle.lastAppliedIndex(member.incarnation()) == oracle.lastIndex()
+        && oracle.lastIndex() >= oracle.lastAcknowledgedIndex();
   }
 
   /**

@@ -66,12 +66,12 @@ record RandomFaultStep(
       this.weight = weight;
     }
 
-    private static Action draw(RandomRecords drawn) {
+    private static Action pickRandom(RandomRecords randomRecords) {
       int sum = 0;
       for (Action action : values()) {
         sum += action.weight;
       }
-      int left = drawn.below(sum);
+      int left = randomRecords.nextInt(sum);
       for (Action action : values()) {
         left -= action.weight;
         if (left < 0) {
@@ -82,27 +82,27 @@ record RandomFaultStep(
     }
   }
 
-  static RandomFaultStep draw(int number, int members, RandomRecords drawn) {
-    Action action = Action.draw(drawn);
-    int member = drawn.below(members);
-    int other = (member + 1 + drawn.below(members - 1)) % members;
+  static RandomFaultStep pickRandom(int number, int members, RandomRecords randomRecords) {
+    Action action = Action.pickRandom(randomRecords);
+    int member = randomRecords.nextInt(members);
+    int other = (member + 1 + randomRecords.nextInt(members - 1)) % members;
     return new RandomFaultStep(
         number,
         action,
         member,
         other,
-        drawn.below(1000),
-        drawn.below(25) == 0 ? drawn.below(300) : drawn.below(12),
-        action == Action.BATCH ? mutations(drawn) : List.of(),
-        drawn.uuid());
+        randomRecords.nextInt(1000),
+        randomRecords.nextInt(25) == 0 ? randomRecords.nextInt(300) : randomRecords.nextInt(12),
+        action == Action.BATCH ? mutations(randomRecords) : List.of(),
+        randomRecords.uuid());
   }
 
-  private static List<Mutation> mutations(RandomRecords drawn) {
-    int most = drawn.below(6) == 0 ? Integer.MAX_VALUE : 1 + drawn.below(5);
+  private static List<Mutation> mutations(RandomRecords randomRecords) {
+    int most = randomRecords.nextInt(6) == 0 ? Integer.MAX_VALUE : 1 + randomRecords.nextInt(5);
     List<Mutation> mutations = new ArrayList<>();
     int bytes = 0;
     while (mutations.size() < most && bytes < LARGE_BATCH_BYTES && mutations.size() < 1000) {
-      Mutation mutation = drawn.mutation();
+      Mutation mutation = randomRecords.mutation();
       mutations.add(mutation);
       bytes += mutation instanceof Mutation.Put put ? RecordCodec.size(put.session()) : 50;
     }

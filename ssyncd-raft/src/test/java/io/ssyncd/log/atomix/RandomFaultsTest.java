@@ -20,7 +20,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Tag("long")
 class RandomFaultsTest {
   private static final int KEYS = 60;
-  private static final long EVERYDAY = 100;
+  private static final long DEFAULT_SEED = 100;
 
   @TempDir Path directory;
 
@@ -32,7 +32,8 @@ class RandomFaultsTest {
                 + " -Dssyncd.random.steps=%d test",
             test, test.equals("everyday") ? "" : " -Dssyncd.tests=all", seed, steps);
     try (RandomFaultRun run =
-        new RandomFaultRun(directory, members, RandomRecords.dense(KEYS, seed), replay)) {
+        new RandomFaultRun(
+            directory, members, RandomRecords.withRepeatingKeys(KEYS, seed), replay)) {
       run.run(steps);
     }
   }
@@ -47,7 +48,7 @@ class RandomFaultsTest {
    */
   @Test
   void everyday() throws Exception {
-    run(directory, 3, steps(600), Long.getLong("ssyncd.seed", EVERYDAY), "everyday");
+    run(directory, 3, steps(600), Long.getLong("ssyncd.seed", DEFAULT_SEED), "everyday");
   }
 
   @Test

@@ -85,7 +85,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   private final Map<String, Function<Object, CompletableFuture<Object>>> handlers =
       new ConcurrentHashMap<>();
   private final Map<String, Integer> sent = new ConcurrentHashMap<>();
-  private final Map<String, Object> answers = new ConcurrentHashMap<>();
+  private final Map<String, Object> stubbedResponses = new ConcurrentHashMap<>();
   private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
 
   /**
@@ -116,7 +116,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   /** Creates a server whose requests pass through {@link GuardedProtocol}, as in production. */
-  public static StandaloneRaftServer guarded(Path directory, Duration election)
+  public static StandaloneRaftServer openGuarded(Path directory, Duration election)
       throws LogRefusedException, TimeoutException {
     return new StandaloneRaftServer(directory, election, disk(directory), true);
   }
@@ -150,8 +150,9 @@ public final class StandaloneRaftServer implements AutoCloseable {
     LogCounters counters = new LogCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);
-    LastContactTracker heard = new LastContactTracker(contactClock::get);
-    GuardedProtocol guards = new GuardedProtocol(protocol(), new LocalServer(), heard, syncer);
+    LastContactTracker lastContact = new LastContactTracker(contactClock::get);
+    GuardedProtocol guards =
+        new GuardedProtocol(protocol(), new LocalServer(), lastContact, syncer);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -175,14 +176,14 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 counters,
                 halt));
     context.setElectionTimeout(election);
-    guards.attach(
+    guards.setEligibility(
         new ElectionEligibility(
             context,
             new ConfigurationTracker(config, context),
             new LostLogGuard(config),
             () -> false,
             new CommitIndexNotifier(context, guards::sendUntrackedAppend),
-            heard));
+            lastContact));
     taker = new SnapshotTaker(context, type.replica(), files, Long.MAX_VALUE, halt);
     new ServerThread(context)
         .runAndWait(
@@ -225,13 +226,13 @@ public final class StandaloneRaftServer implements AutoCloseable {
               if (method.getReturnType() != CompletableFuture.class) {
                 return null;
               }
-              Object answer = answers.get(method.getName());
-              if (answer instanceof Exception none) {
+              Object response = stubbedResponses.get(method.getName());
+              if (response instanceof Exception none) {
                 return CompletableFuture.failedFuture(none);
               }
-              return answer == null
+              return response == null
                   ? new CompletableFuture<>()
-                  : CompletableFuture.completedFuture(answer);
+                  : CompletableFuture.completedFuture(response);
             });
   }
 
@@ -239,12 +240,12 @@ public final class StandaloneRaftServer implements AutoCloseable {
    * Makes members A and B return this response to the given request type, or fail if it is an
    * exception. Requests without a stub never complete.
    */
-  public void stubResponse(String what, Object answer) {
-    answers.put(what, answer);
+  public void stubResponse(String requestType, Object response) {
+    stubbedResponses.put(requestType, response);
   }
 
-  public int sentCount(String what) {
-    return sent.getOrDefault(what, 0);
+  public int sentCount(String requestType) {
+    return sent.getOrDefault(requestType, 0);
   }
 
   /** Returns the highest commit index that this server has sent to the given member. */
@@ -252,14 +253,14 @@ public final class StandaloneRaftServer implements AutoCloseable {
     return sentCommitIndexes.getOrDefault(MemberId.from(member), 0L);
   }
 
-  private Object ask(String handler, Object request) throws Exception {
+  private Object invokeHandler(String handler, Object request) throws Exception {
     return handlers.get(handler).apply(request).get(5, TimeUnit.SECONDS);
   }
 
   public boolean grantsVote(String candidate, long term) throws Exception {
-    VoteResponse answer =
+    VoteResponse response =
         (VoteResponse)
-            ask(
+            invokeHandler(
                 "registerVoteHandler",
                 VoteRequest.builder()
                     .withTerm(term)
@@ -267,13 +268,13 @@ public final class StandaloneRaftServer implements AutoCloseable {
                     .withLastLogIndex(1_000)
                     .withLastLogTerm(term)
                     .build());
-    return answer.voted();
+    return response.voted();
   }
 
   public boolean grantsPreVote(String candidate, long term) throws Exception {
-    PollResponse answer =
+    PollResponse response =
         (PollResponse)
-            ask(
+            invokeHandler(
                 "registerPollHandler",
                 PollRequest.builder()
                     .withTerm(term)
@@ -281,7 +282,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
                     .withLastLogIndex(1_000)
                     .withLastLogTerm(term)
                     .build());
-    return answer.accepted();
+    return response.accepted();
   }
 
   public AppendResponse append(
@@ -299,7 +300,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
       long committed)
       throws Exception {
     return (AppendResponse)
-        ask(
+        invokeHandler(
             "registerAppendHandler",
             AppendRequest.builder()
                 .withTerm(term)
@@ -346,7 +347,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   ConfigureResponse configure(String leader, long term) throws Exception {
     Configuration members = configuration();
     return (ConfigureResponse)
-        ask(
+        invokeHandler(
             "registerConfigureHandler",
             ConfigureRequest.builder()
                 .withTerm(term)
@@ -361,7 +362,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   public InstallResponse install(String leader, long term, long index, byte[] data)
       throws Exception {
     return (InstallResponse)
-        ask(
+        invokeHandler(
             "registerInstallHandler",
             InstallRequest.builder()
                 .withTerm(term)

@@ -19,15 +19,15 @@ import org.junit.jupiter.api.io.TempDir;
 class TlsClusterTest {
   @TempDir Path dir;
 
-  private static ReplicatedLog secured(LogConfig config) {
-    TlsFiles files = TestCertificates.of(config.cluster(), config.member());
+  private static ReplicatedLog createTlsLog(LogConfig config) {
+    TlsFiles files = TestCertificates.forMember(config.cluster(), config.member());
     return new AtomixLog(config.withTls(files), AtomixLogTest.SMALL);
   }
 
   @Test
   void tlsClusterReplicatesAndSurvivesLeaderCrash() throws Exception {
     try (LogCluster cluster =
-        new LogCluster(dir, 3, TlsClusterTest::secured, log -> ((AtomixLog) log).abort())) {
+        new LogCluster(dir, 3, TlsClusterTest::createTlsLog, log -> ((AtomixLog) log).abort())) {
       LogCluster.Node first = cluster.startAll().leader();
       for (int i = 0; i < 100; i++) {
         first.propose("entry " + i);
@@ -45,8 +45,8 @@ class TlsClusterTest {
 
   @Test
   void refusesToStartWithCertificateOfAnotherMember() throws Exception {
-    try (LogCluster cluster = new LogCluster(dir, 3, TlsClusterTest::secured, log -> {})) {
-      LogConfig config = cluster.config("m1").withTls(TestCertificates.of("contract", "m2"));
+    try (LogCluster cluster = new LogCluster(dir, 3, TlsClusterTest::createTlsLog, log -> {})) {
+      LogConfig config = cluster.config("m1").withTls(TestCertificates.forMember("contract", "m2"));
       assertThatThrownBy(() -> new AtomixLog(config).start(null, null))
           .isInstanceOf(LogRefusedException.class)
           .hasMessageContaining("cluster.tls.certificate: ")

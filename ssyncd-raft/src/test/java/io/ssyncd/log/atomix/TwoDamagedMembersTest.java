@@ -25,7 +25,7 @@ class TwoDamagedMembersTest {
 
   @TempDir Path directory;
 
-  private static LogConfig fsync(LogConfig config) {
+  private static LogConfig withFsync(LogConfig config) {
     return new LogConfig(
         config.member(),
         config.directory(),
@@ -36,7 +36,7 @@ class TwoDamagedMembersTest {
         Durability.FSYNC);
   }
 
-  private void flip(String member) throws Exception {
+  private void flipBitInLog(String member) throws Exception {
     Path file = directory.resolve(member).resolve("ssyncd-1.log");
     try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
       open.seek(1_000);
@@ -52,7 +52,7 @@ class TwoDamagedMembersTest {
         new LogCluster(
                 directory,
                 3,
-                config -> new AtomixLog(fsync(config), AtomixLogTest.SMALL),
+                config -> new AtomixLog(withFsync(config), AtomixLogTest.SMALL),
                 log -> ((AtomixLog) log).abort())
             .startAll()) {
       for (int i = 0; i < ENTRIES; i++) {
@@ -61,7 +61,7 @@ class TwoDamagedMembersTest {
       cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
       for (String member : List.of("m1", "m2")) {
-        flip(member);
+        flipBitInLog(member);
         assertThatExceptionOfType(LogRefusedException.class)
             .isThrownBy(() -> cluster.start(member))
             .withMessageContaining("ssyncd-1.log")

@@ -17,11 +17,11 @@ class DiskErrorsTest {
 
   @TempDir Path directory;
 
-  private static Throwable viaChannel(Path file) {
+  private static Throwable readErrorViaChannel(Path file) {
     return catchThrowable(() -> Files.readAllBytes(file));
   }
 
-  private static Throwable viaStream(Path file) {
+  private static Throwable readErrorViaStream(Path file) {
     return catchThrowable(
         () -> {
           try (InputStream in = new FileInputStream(file.toFile())) {
@@ -32,23 +32,27 @@ class DiskErrorsTest {
 
   @Test
   void recognisesAFailedReadAtAnyDepth() {
-    assertThat(DiskErrors.isCauseOf(viaChannel(UNREADABLE))).isTrue();
-    Throwable wrapped = new Exception(new RuntimeException(viaStream(UNREADABLE)));
-    assertThat(DiskErrors.isCauseOf(wrapped)).isTrue();
+    assertThat(DiskErrors.isCausedByDiskError(readErrorViaChannel(UNREADABLE))).isTrue();
+    Throwable wrapped = new Exception(new RuntimeException(readErrorViaStream(UNREADABLE)));
+    assertThat(DiskErrors.isCausedByDiskError(wrapped)).isTrue();
   }
 
   @Test
   void recognisesAFullDisk() {
     Throwable full = catchThrowable(() -> Files.write(Path.of("/dev/full"), new byte[1]));
-    assertThat(DiskErrors.isCauseOf(full)).isTrue();
+    assertThat(DiskErrors.isCausedByDiskError(full)).isTrue();
   }
 
   @Test
   void ignoresWrongPaths() throws IOException {
     Path belowAFile = Files.createFile(directory.resolve("file")).resolve("below");
     for (Path wrong : new Path[] {directory, directory.resolve("missing"), belowAFile}) {
-      assertThat(viaChannel(wrong)).isNotNull().matches(e -> !DiskErrors.isCauseOf(e));
-      assertThat(viaStream(wrong)).isNotNull().matches(e -> !DiskErrors.isCauseOf(e));
+      assertThat(readErrorViaChannel(wrong))
+          .isNotNull()
+          .matches(e -> !DiskErrors.isCausedByDiskError(e));
+      assertThat(readErrorViaStream(wrong))
+          .isNotNull()
+          .matches(e -> !DiskErrors.isCausedByDiskError(e));
     }
     assertThat(DiskErrors.isAccessible(belowAFile)).isFalse();
     assertThat(DiskErrors.isAccessible(directory)).isTrue();
@@ -56,6 +60,6 @@ class DiskErrorsTest {
 
   @Test
   void ignoresDamagedContents() {
-    assertThat(DiskErrors.isCauseOf(new IOException("its checksum is wrong"))).isFalse();
+    assertThat(DiskErrors.isCausedByDiskError(new IOException("its checksum is wrong"))).isFalse();
   }
 }

@@ -31,8 +31,8 @@ class ChildProcessTest {
         shell("cat; pwd; echo $LC_ALL $A $B >&2")
             .inRootDirectory()
             .inCLocale()
-            .variable("A", "a")
-            .variable("B", "b")
+            .withEnvironmentVariable("A", "a")
+            .withEnvironmentVariable("B", "b")
             .editEnvironment(environment -> environment.remove("B"))
             .withoutInput()
             .mergeErrorsIntoOutput()
@@ -45,7 +45,8 @@ class ChildProcessTest {
 
   @Test
   void removesSystemdVariablesOnlyFromTrackedPrograms() throws Exception {
-    ProcessLauncher launcher = shell("echo $WATCHDOG_USEC").variable("WATCHDOG_USEC", "1");
+    ProcessLauncher launcher =
+        shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();
         ChildProcess tracked = launcher.trackDescendants().start()) {
       assertThat(output(untracked)).isEqualTo("1\n");
@@ -57,10 +58,10 @@ class ChildProcessTest {
   void killsTheProgramWhenTheTimeoutExpires() throws Exception {
     try (ChildProcess child = shell("exec cat").start()) {
       assertThat(child.awaitExit(Duration.ZERO)).isFalse();
-      assertThat(child.timedOut()).isFalse();
+      assertThat(child.hasTimedOut()).isFalse();
       child.killAfter(Duration.ofMillis(1));
       assertThat(child.process().waitFor()).isEqualTo(KILLED);
-      assertThat(child.timedOut()).isTrue();
+      assertThat(child.hasTimedOut()).isTrue();
     }
   }
 
@@ -83,6 +84,6 @@ class ChildProcessTest {
     child.close();
     child.process().getOutputStream().close();
     assertThat(child.process().waitFor()).isZero();
-    assertThat(child.timedOut()).isFalse();
+    assertThat(child.hasTimedOut()).isFalse();
   }
 }

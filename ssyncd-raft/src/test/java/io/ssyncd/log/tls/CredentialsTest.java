@@ -26,10 +26,10 @@ class CredentialsTest {
   @TempDir Path dir;
 
   private TlsFiles files() {
-    return TestCertificates.copy(TestCertificates.of("test", "lb1"), dir);
+    return TestCertificates.copy(TestCertificates.forMember("test", "lb1"), dir);
   }
 
-  private static void refused(TlsFiles files, MemberName name, Part part, String... texts) {
+  private static void assertLoadFails(TlsFiles files, MemberName name, Part part, String... texts) {
     assertThatThrownBy(() -> Credentials.load(files, name))
         .isInstanceOfSatisfying(
             CredentialsException.class, e -> assertThat(e.part()).isEqualTo(part))
@@ -55,12 +55,13 @@ class CredentialsTest {
   void errorNamesMissingFile() throws IOException {
     TlsFiles files = files();
     Files.delete(files.key());
-    refused(files, LB1, Part.KEY, files.key() + ": the file does not exist");
+    assertLoadFails(files, LB1, Part.KEY, files.key() + ": the file does not exist");
     Files.delete(files.ca());
-    refused(files, LB1, Part.CA, files.ca() + ": the file does not exist");
+    assertLoadFails(files, LB1, Part.CA, files.ca() + ": the file does not exist");
     Files.delete(files.certificate());
     Files.createDirectory(files.certificate());
-    refused(files, LB1, Part.CERTIFICATE, files.certificate() + ": the path is a directory");
+    assertLoadFails(
+        files, LB1, Part.CERTIFICATE, files.certificate() + ": the path is a directory");
   }
 
   @Test
@@ -69,13 +70,13 @@ class CredentialsTest {
     Files.writeString(
         files.key(), "-----BEGIN PRIVATE KEY-----\nsecret!\n-----END PRIVATE KEY-----");
     assertThatThrownBy(() -> Credentials.load(files, LB1)).message().doesNotContain("secret");
-    refused(files, LB1, Part.KEY, files.key() + ": ");
+    assertLoadFails(files, LB1, Part.KEY, files.key() + ": ");
     Files.writeString(files.key(), "nothing");
-    refused(files, LB1, Part.KEY, "no PEM private key");
+    assertLoadFails(files, LB1, Part.KEY, "no PEM private key");
     Files.writeString(files.ca(), "nothing");
-    refused(files, LB1, Part.CA, files.ca() + ": the file contains no PEM certificate");
+    assertLoadFails(files, LB1, Part.CA, files.ca() + ": the file contains no PEM certificate");
     Files.write(files.certificate(), new byte[TlsFiles.MAX_BYTES + 1]);
-    refused(files, LB1, Part.CERTIFICATE, TlsFiles.MAX_BYTES + " bytes");
+    assertLoadFails(files, LB1, Part.CERTIFICATE, TlsFiles.MAX_BYTES + " bytes");
   }
 
   @ParameterizedTest
@@ -94,25 +95,27 @@ class CredentialsTest {
     TlsFiles files = files();
     Files.writeString(
         files.key(), Files.readString(files.key()).replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY"));
-    refused(files, LB1, Part.KEY, "openssl pkcs8 -topk8 -nocrypt");
+    assertLoadFails(files, LB1, Part.KEY, "openssl pkcs8 -topk8 -nocrypt");
   }
 
   @Test
   void theKeyOfAnotherCertificateIsRefused() throws IOException {
     TlsFiles files = files();
-    Files.writeString(files.key(), Files.readString(TestCertificates.of("test", "lb2").key()));
-    refused(files, LB1, Part.KEY, "does not match the certificate in " + files.certificate());
+    Files.writeString(
+        files.key(), Files.readString(TestCertificates.forMember("test", "lb2").key()));
+    assertLoadFails(
+        files, LB1, Part.KEY, "does not match the certificate in " + files.certificate());
   }
 
   @Test
   void theCertificateOfAnotherMemberOrClusterIsRefused() {
     TlsFiles files = files();
-    refused(
+    assertLoadFails(
         files,
         new MemberName("test", "lb2"),
         Part.CERTIFICATE,
         "ssyncd://test/lb1, but this member is ssyncd://test/lb2");
-    refused(
+    assertLoadFails(
         files,
         new MemberName("prod", "lb1"),
         Part.CERTIFICATE,
@@ -124,14 +127,16 @@ class CredentialsTest {
     TlsFiles own = files();
     TlsFiles mixed =
         new TlsFiles(
-            own.certificate(), own.key(), TestCertificates.of("stranger", "test", "lb1").ca());
-    refused(mixed, LB1, Part.CERTIFICATE, "another CA than the one in " + mixed.ca());
+            own.certificate(),
+            own.key(),
+            TestCertificates.forMember("stranger", "test", "lb1").ca());
+    assertLoadFails(mixed, LB1, Part.CERTIFICATE, "another CA than the one in " + mixed.ca());
   }
 
   @Test
   void rejectsMemberCertificateUsedAsCa() {
     TlsFiles own = files();
-    refused(
+    assertLoadFails(
         new TlsFiles(own.certificate(), own.key(), own.certificate()),
         LB1,
         Part.CA,
@@ -142,18 +147,19 @@ class CredentialsTest {
   void rejectsCaCertificateUsedAsMemberCertificate() throws IOException {
     TlsFiles own = files();
     TlsFiles wrong = new TlsFiles(own.ca(), own.ca().resolveSibling("other.key"), own.ca());
-    Files.copy(TestCertificates.of("test", "lb1").ca().resolveSibling(Authority.KEY), wrong.key());
-    refused(wrong, LB1, Part.CERTIFICATE, "names no member", "URI:ssyncd://CLUSTER/MEMBER");
+    Files.copy(
+        TestCertificates.forMember("test", "lb1").ca().resolveSibling(Authority.KEY), wrong.key());
+    assertLoadFails(wrong, LB1, Part.CERTIFICATE, "names no member", "URI:ssyncd://CLUSTER/MEMBER");
   }
 
   @Test
   void rejectsExpiredAndNotYetValidCertificates() {
-    refused(
+    assertLoadFails(
         TestCertificates.withValidity("test", "lb1", "-10d", 5),
         LB1,
         Part.CERTIFICATE,
         "the certificate of ssyncd://test/lb1 has expired");
-    refused(
+    assertLoadFails(
         TestCertificates.withValidity("test", "lb1", "+5d", 5),
         LB1,
         Part.CERTIFICATE,

@@ -16,7 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class TestCertificates {
   private static final Path ROOT = directory();
   private static final Map<String, Authority> AUTHORITIES = new ConcurrentHashMap<>();
-  private static final Map<String, TlsFiles> MADE = new ConcurrentHashMap<>();
+  private static final Map<String, TlsFiles> ISSUED = new ConcurrentHashMap<>();
 
   private TestCertificates() {}
 
@@ -24,16 +24,16 @@ public final class TestCertificates {
    * Returns a member's TLS files, issued by the cluster's default CA. The files are shared between
    * tests and must not be modified.
    */
-  public static TlsFiles of(String cluster, String member) {
-    return of(cluster, cluster, member);
+  public static TlsFiles forMember(String cluster, String member) {
+    return forMember(cluster, cluster, member);
   }
 
   /**
    * Returns a member's TLS files, issued by the named CA. Different CAs can issue certificates for
    * the same cluster name.
    */
-  public static TlsFiles of(String authority, String cluster, String member) {
-    return MADE.computeIfAbsent(
+  public static TlsFiles forMember(String authority, String cluster, String member) {
+    return ISSUED.computeIfAbsent(
         authority + " " + cluster + " " + member,
         unused -> issue(authority, cluster, member, 30, "-1H", authority + "-" + member));
   }
@@ -88,11 +88,11 @@ public final class TestCertificates {
    * Overwrites the certificate, key and CA files in place, as an operator does when renewing a
    * certificate.
    */
-  public static void replace(TlsFiles old, TlsFiles by) {
+  public static void replace(TlsFiles old, TlsFiles replacement) {
     try {
-      Files.copy(by.certificate(), old.certificate(), StandardCopyOption.REPLACE_EXISTING);
-      Files.copy(by.key(), old.key(), StandardCopyOption.REPLACE_EXISTING);
-      Files.copy(by.ca(), old.ca(), StandardCopyOption.REPLACE_EXISTING);
+      Files.copy(replacement.certificate(), old.certificate(), StandardCopyOption.REPLACE_EXISTING);
+      Files.copy(replacement.key(), old.key(), StandardCopyOption.REPLACE_EXISTING);
+      Files.copy(replacement.ca(), old.ca(), StandardCopyOption.REPLACE_EXISTING);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -30,14 +30,14 @@ class OperatorCommandExecutorTest {
     table.apply(++index, EntryCodec.encode(new Entry.Command(UUID.randomUUID(), operation)));
   }
 
-  private void refuses(Entry.Operation operation, String why) {
+  private void assertRejected(Entry.Operation operation, String why) {
     try (TestCluster cluster = new TestCluster(directory, "a");
         NodeLoop loop = new NodeLoop("ssyncd-test")) {
       ReplicatedLog log = cluster.log.log("a");
       Proposer proposer =
           new Proposer(log, table, TestCluster.gate(log, table), loop, TestCluster.tuning());
       OperatorCommandExecutor commands =
-          new OperatorCommandExecutor(proposer, table, TestCluster.PATIENCE);
+          new OperatorCommandExecutor(proposer, table, TestCluster.AWAIT_TIMEOUT);
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> commands.execute(operation).get(30, TimeUnit.SECONDS))
           .withCauseInstanceOf(IllegalArgumentException.class)
@@ -50,7 +50,7 @@ class OperatorCommandExecutorTest {
     for (int i = 0; i < LocalFeedRegistry.MAX_FEEDS; i++) {
       apply(new StartFeed(Feed.farm("f" + i)));
     }
-    refuses(new StartFeed(Feed.farm("more")), "http more");
+    assertRejected(new StartFeed(Feed.farm("more")), "http more");
   }
 
   @Test
@@ -59,6 +59,6 @@ class OperatorCommandExecutorTest {
       apply(new StopFeed(Feed.farm("f" + i)));
     }
     assertThat(table.stoppedFeeds()).hasSize(OperatorCommandExecutor.MAX_STOPPED);
-    refuses(new StopFeed(Feed.farm("more")), "http more");
+    assertRejected(new StopFeed(Feed.farm("more")), "http more");
   }
 }

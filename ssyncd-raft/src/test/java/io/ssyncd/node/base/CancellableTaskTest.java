@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class CancellableTaskTest {
   private final CancellableTask<String> task = CancellableTask.of(() -> "done");
 
-  private void endsWith(Class<? extends Exception> reason) {
+  private void assertFailsWith(Class<? extends Exception> reason) {
     task.run();
     assertThat(task.result())
         .failsWithin(Duration.ZERO)
@@ -20,16 +20,16 @@ class CancellableTaskTest {
 
   @Test
   void expiredTaskFailsWithATimeout() {
-    task.expire("too long");
+    task.cancelWithTimeout("too long");
     assertThat(task.isCancelled()).isFalse();
-    endsWith(TimeoutException.class);
+    assertFailsWith(TimeoutException.class);
   }
 
   @Test
   void taskStoppedAfterExpiryCountsAsCancelled() {
-    task.expire("too long");
-    task.stop();
+    task.cancelWithTimeout("too long");
+    task.cancel();
     assertThat(task.isCancelled()).isTrue();
-    endsWith(InterruptedException.class);
+    assertFailsWith(InterruptedException.class);
   }
 }

@@ -18,7 +18,7 @@ class DataDirectoryTest {
     Path made = directory.resolve("a/b");
     try (DataDirectory first = DataDirectory.open(made, "prod", "lb1", false)) {
       assertThat(first.readUpToDateAtMs()).isEmpty();
-      first.saveFreshness(System.currentTimeMillis(), 7);
+      first.saveUpToDatePosition(System.currentTimeMillis(), 7);
       assertThat(first.readUpToDateAtMs()).isPresent();
       assertThat(first.readUpToDateIndex()).isEqualTo(7);
       assertThatExceptionOfType(LogRefusedException.class)
@@ -50,14 +50,14 @@ class DataDirectoryTest {
   void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      opened.saveFreshness(1, 7);
+      opened.saveUpToDatePosition(1, 7);
       assertThat(opened.warning()).isNull();
       Files.move(made, directory.resolve("away"));
-      opened.saveFreshness(1, 7);
+      opened.saveUpToDatePosition(1, 7);
       assertThat(opened.warning()).extracting("code").isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      opened.saveFreshness(1, 7);
+      opened.saveUpToDatePosition(1, 7);
       assertThat(opened.warning()).extracting("text").asString().contains(made.toString());
     }
   }

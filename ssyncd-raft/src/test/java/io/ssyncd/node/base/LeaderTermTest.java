@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LeaderTermTest {
   private static final LogStatus LEADING = new LogStatus(Role.LEADER, "a", 1, 0, 0, true);
-  private static final LogStatus ALONE = new LogStatus(Role.LEADER, "a", 1, 0, 0, false);
+  private static final LogStatus WITHOUT_QUORUM = new LogStatus(Role.LEADER, "a", 1, 0, 0, false);
   @TempDir Path directory;
 
   @Test
@@ -38,7 +38,7 @@ class LeaderTermTest {
         NodeLoop loop = new NodeLoop("node")) {
       LeaseKeeper keeper = new LeaseKeeper(cluster.log("a"), loop, Duration.ofSeconds(60));
       LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
-      keeper.tick(ALONE, leaderTerm);
+      keeper.tick(WITHOUT_QUORUM, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
       keeper.tick(new LogStatus(Role.LEADER, "a", 2, 0, 0, true), leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
@@ -61,23 +61,23 @@ class LeaderTermTest {
       keeper.tick(LEADING, leaderTerm);
       keeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
-      LeaseKeeper patient = new LeaseKeeper(log, loop, Duration.ofMillis(50));
+      LeaseKeeper longLeaseKeeper = new LeaseKeeper(log, loop, Duration.ofMillis(50));
       await().pollDelay(Duration.ofMillis(80)).until(() -> true);
-      patient.tick(LEADING, leaderTerm);
+      longLeaseKeeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
       // Member "b" is not started, so no quorum can confirm the leadership (Raft paper, section 8).
       for (int i = 0; i < 3; i++) {
-        patient.tick(LEADING, leaderTerm);
+        longLeaseKeeper.tick(LEADING, leaderTerm);
         assertThat(leaderTerm.holds()).isFalse();
       }
       var other = cluster.log("b");
       other.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
       await()
-          .atMost(TestCluster.PATIENCE)
+          .atMost(TestCluster.AWAIT_TIMEOUT)
           .pollInterval(Duration.ofMillis(5))
           .until(
               () -> {
-                patient.tick(LEADING, leaderTerm);
+                longLeaseKeeper.tick(LEADING, leaderTerm);
                 return leaderTerm.holds();
               });
     }

@@ -1,6 +1,6 @@
 package io.ssyncd.node.base;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
@@ -18,7 +18,7 @@ class NodeLoopTest {
             ticks.incrementAndGet();
             throw new AssertionError("for the test");
           });
-      await().atMost(PATIENCE).until(() -> ticks.get() >= 3);
+      await().atMost(AWAIT_TIMEOUT).until(() -> ticks.get() >= 3);
     }
   }
 }

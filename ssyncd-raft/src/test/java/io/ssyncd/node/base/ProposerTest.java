@@ -1,6 +1,6 @@
 package io.ssyncd.node.base;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -36,7 +36,7 @@ class ProposerTest {
   private Proposer proposer;
 
   @BeforeEach
-  void make() {
+  void startCluster() {
     cluster = new LoopbackCluster(directory, "a");
     LoopbackLog log = cluster.log("a");
     log.start(table, new NoOpLogListener());
@@ -45,13 +45,13 @@ class ProposerTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     proposer.close();
     timer.close();
     cluster.close();
   }
 
-  private static byte[] start(String farm) {
+  private static byte[] startFeedEntry(String farm) {
     return EntryCodec.encode(
         new Entry.Command(UUID.randomUUID(), new Entry.Operation.StartFeed(Feed.farm(farm))));
   }
@@ -60,39 +60,39 @@ class ProposerTest {
   void retriesTheSameEntryUntilTheLogResponds() throws Exception {
     cluster.loseProposals("a", 2);
     cluster.dropResponses("a", 1);
-    byte[] entry = start("f1");
-    assertThat(proposer.commit(entry, PATIENCE).outcome()).isEqualTo(Outcome.DUPLICATE);
+    byte[] entry = startFeedEntry("f1");
+    assertThat(proposer.commit(entry, AWAIT_TIMEOUT).outcome()).isEqualTo(Outcome.DUPLICATE);
     assertThat(cluster.entries()).containsExactly(entry, entry);
     assertThat(table.startedFeeds()).containsExactly(Feed.farm("f1"));
   }
 
   @Test
   void timeoutMessageSaysTheEntryMayStillCommit() {
-    cluster.hold("a");
+    cluster.holdProposals("a");
     assertThatExceptionOfType(LogUnavailableException.class)
-        .isThrownBy(() -> proposer.commit(start("f1"), Duration.ofMillis(20)))
+        .isThrownBy(() -> proposer.commit(startFeedEntry("f1"), Duration.ofMillis(20)))
         .withMessageContaining("may still");
-    cluster.release("a");
-    assertThat(table.awaitApplied(1)).succeedsWithin(PATIENCE);
+    cluster.releaseProposals("a");
+    assertThat(table.awaitApplied(1)).succeedsWithin(AWAIT_TIMEOUT);
   }
 
   @Test
   void cancelledProposalIsNotRetried() throws Exception {
     cluster.loseProposals("a", 3);
-    AtomicInteger asked = new AtomicInteger();
+    AtomicInteger attempts = new AtomicInteger();
     CompletableFuture<?> open =
-        proposer.proposeWhile(() -> asked.incrementAndGet() <= 3, "it", start("f1"));
-    assertThat(open).failsWithin(PATIENCE);
+        proposer.proposeWhile(() -> attempts.incrementAndGet() <= 3, "it", startFeedEntry("f1"));
+    assertThat(open).failsWithin(AWAIT_TIMEOUT);
     assertThat(open).isCancelled();
-    byte[] next = start("f2");
-    assertThat(proposer.commit(next, PATIENCE).index()).isEqualTo(1);
+    byte[] next = startFeedEntry("f2");
+    assertThat(proposer.commit(next, AWAIT_TIMEOUT).index()).isEqualTo(1);
     assertThat(cluster.entries()).containsExactly(next);
   }
 
   @Test
   void oversizedEntryFailsImmediately() {
     CompletableFuture<?> tooLarge =
-        proposer.propose(new byte[proposer.maxEntryBytes() + 1], PATIENCE);
+        proposer.propose(new byte[proposer.maxEntryBytes() + 1], AWAIT_TIMEOUT);
     assertThat(tooLarge)
         .failsWithin(Duration.ZERO)
         .withThrowableOfType(ExecutionException.class)
@@ -102,11 +102,13 @@ class ProposerTest {
   /** Regression test: a restore or purge kept retrying for 30 seconds during shutdown. */
   @Test
   void closeFailsPendingAndNewProposals() throws Exception {
-    cluster.hold("a");
-    CompletableFuture<?> waits = proposer.propose(start("f1"), PATIENCE);
+    cluster.holdProposals("a");
+    CompletableFuture<?> pending = proposer.propose(startFeedEntry("f1"), AWAIT_TIMEOUT);
     proposer.close();
     for (CompletableFuture<?> each :
-        new CompletableFuture<?>[] {waits, proposer.propose(start("f2"), PATIENCE)}) {
+        new CompletableFuture<?>[] {
+          pending, proposer.propose(startFeedEntry("f2"), AWAIT_TIMEOUT)
+        }) {
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> each.get(0, TimeUnit.SECONDS))
           .withCauseInstanceOf(LogUnavailableException.class)

@@ -25,7 +25,7 @@ class ReplicaFreshnessTest {
     Files.setLastModifiedTime(directory.resolve("current"), yesterday);
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
-      first.update(ALONE, 9);
+      first.recordIfUpToDate(ALONE, 9);
       first.saveIfDue();
       assertThat(new ReplicaFreshness(data).ageMs()).isGreaterThan(Duration.ofHours(23).toMillis());
       assertThat(new ReplicaFreshness(data).index()).isZero();
@@ -37,7 +37,7 @@ class ReplicaFreshnessTest {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
       assertThat(first.ageMs()).isGreaterThan(Duration.ofDays(365).toMillis());
-      first.update(CURRENT, 8);
+      first.recordIfUpToDate(CURRENT, 8);
       first.saveIfDue();
       assertThat(new ReplicaFreshness(data).ageMs()).isLessThan(Duration.ofHours(1).toMillis());
       assertThat(new ReplicaFreshness(data).index()).isEqualTo(8);

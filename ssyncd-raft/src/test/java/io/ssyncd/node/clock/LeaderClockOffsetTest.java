@@ -31,10 +31,10 @@ class LeaderClockOffsetTest {
   private final Deque<Duration> pauses = new ArrayDeque<>();
 
   private final HostClock host =
-      new HostClock(this::wall, () -> TimeUnit.MILLISECONDS.toNanos(steadyMs));
+      new HostClock(this::readWallClockMs, () -> TimeUnit.MILLISECONDS.toNanos(steadyMs));
   private final LeaderClockOffset clock = new LeaderClockOffset(host, this::recordOffset);
 
-  private long wall() {
+  private long readWallClockMs() {
     Duration pause = pauses.poll();
     if (pause != null) {
       advanceClocks(pause);
@@ -53,7 +53,7 @@ class LeaderClockOffsetTest {
 
   private static ClusterMemberView.MemberInfo member(
       String name, Role role, NodeState state, ClockOffset estimate) {
-    MemberStatusMessage notice =
+    MemberStatusMessage statusMessage =
         new MemberStatusMessage(
             1,
             state,
@@ -68,7 +68,8 @@ class LeaderClockOffsetTest {
             new TreeMap<>(),
             new TreeMap<>());
     return new ClusterMemberView.MemberInfo(
-        new LogMember(name, "10.0.0.1:7777", false, true, role, true, estimate, null), notice);
+        new LogMember(name, "10.0.0.1:7777", false, true, role, true, estimate, null),
+        statusMessage);
   }
 
   private void observeIngestingLeader(String name, Duration ahead) {

@@ -22,15 +22,15 @@ class DiffRequestTest {
 
   @Test
   void requestsSurviveEncodingAndDecoding() {
-    for (DiffRequest question : ALL) {
-      assertThat(DiffRequest.decode(question.encode())).isEqualTo(question);
+    for (DiffRequest request : ALL) {
+      assertThat(DiffRequest.decode(request.encode())).isEqualTo(request);
     }
   }
 
   @Test
   void rejectsEveryTruncatedRequest() {
-    for (DiffRequest question : ALL) {
-      byte[] bytes = question.encode();
+    for (DiffRequest request : ALL) {
+      byte[] bytes = request.encode();
       for (int length = 0; length < bytes.length; length++) {
         byte[] cut = Arrays.copyOf(bytes, length);
         assertThatIllegalArgumentException().isThrownBy(() -> DiffRequest.decode(cut));

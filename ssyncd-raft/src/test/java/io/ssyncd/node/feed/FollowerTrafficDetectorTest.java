@@ -20,23 +20,23 @@ class FollowerTrafficDetectorTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
-          F1, pound, null, new NodeLoop("timer"), TestCluster.PATIENCE, new FeedCounters());
+          F1, pound, null, new NodeLoop("timer"), TestCluster.AWAIT_TIMEOUT, new FeedCounters());
   private final FollowerTrafficDetector traffic = new FollowerTrafficDetector(Duration.ZERO);
 
-  private void window(boolean busy) {
+  private void simulateWindow(boolean busy) {
     if (busy) {
-      pound.seen.incrementAndGet();
+      pound.eventCount.incrementAndGet();
     }
     traffic.tick(false, List.of(feed));
   }
 
   @Test
   void warnsAfterSessionChangesInConsecutiveWindows() {
-    window(true);
-    window(true);
-    window(true);
+    simulateWindow(true);
+    simulateWindow(true);
+    simulateWindow(true);
     assertThat(traffic.warning()).isNull();
-    window(true);
+    simulateWindow(true);
     assertThat(traffic.warning()).isNotNull();
     assertThat(traffic.warning().text()).contains("f1");
     traffic.tick(true, List.of(feed));
@@ -46,7 +46,7 @@ class FollowerTrafficDetectorTest {
   @Test
   void isolatedBurstsDoNotCountAsTraffic() {
     for (int i = 0; i < 20; i++) {
-      window(i % 3 == 0);
+      simulateWindow(i % 3 == 0);
       assertThat(traffic.warning()).isNull();
     }
   }
@@ -59,9 +59,9 @@ class FollowerTrafficDetectorTest {
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
     CancellableTask<?> write = feed.writer().write(order, FeedWriter.Purpose.OPERATOR);
     for (int i = 0; i < 20; i++) {
-      window(true);
+      simulateWindow(true);
       assertThat(traffic.warning()).isNull();
     }
-    write.stop();
+    write.cancel();
   }
 }

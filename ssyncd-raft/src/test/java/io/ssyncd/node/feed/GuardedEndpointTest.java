@@ -21,9 +21,9 @@ class GuardedEndpointTest {
     open.invoke(invoked::add);
 
     assertThat(invoked).containsExactly(endpoint);
-    assertThat(open.require()).isSameAs(endpoint);
-    assertThat(open.query(end -> "result", "fallback")).isEqualTo("result");
-    assertThat(open.test(end -> true)).isTrue();
+    assertThat(open.requireOpen()).isSameAs(endpoint);
+    assertThat(open.query(target -> "result", "fallback")).isEqualTo("result");
+    assertThat(open.test(target -> true)).isTrue();
   }
 
   @Test
@@ -32,16 +32,18 @@ class GuardedEndpointTest {
     missing.invoke(invoked::add);
 
     assertThat(invoked).isEmpty();
-    assertThat(missing.query(end -> "result", "fallback")).isEqualTo("fallback");
-    assertThat(missing.test(end -> true)).isFalse();
-    assertThatIOException().isThrownBy(missing::require).withMessageContaining("cannot be started");
+    assertThat(missing.query(target -> "result", "fallback")).isEqualTo("fallback");
+    assertThat(missing.test(target -> true)).isFalse();
+    assertThatIOException()
+        .isThrownBy(missing::requireOpen)
+        .withMessageContaining("cannot be started");
   }
 
   @Test
   void returnsTheFallbackIfAPlugInFailsToLink() {
     String result =
         open.query(
-            end -> {
+            target -> {
               throw new NoSuchMethodError("built against another release");
             },
             "fallback");

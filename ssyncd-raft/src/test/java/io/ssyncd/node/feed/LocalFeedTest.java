@@ -1,7 +1,7 @@
 package io.ssyncd.node.feed;
 
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
-import static io.ssyncd.node.TestCluster.PATIENCE;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -51,29 +51,29 @@ class LocalFeedTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
-          F1, pound, null, new NodeLoop("timer"), TestCluster.PATIENCE, new FeedCounters());
+          F1, pound, null, new NodeLoop("timer"), TestCluster.AWAIT_TIMEOUT, new FeedCounters());
   private final SessionTable table = new SessionTable();
   private long now = System.nanoTime();
   private long sequence;
 
   @BeforeEach
-  void writeOfWhichOneIsRefused() {
+  void simulatePartialWrite() {
     apply(new Entry.Open("a", new UUID(0, 1)));
-    change(new Mutation.Put(session("old", 1)), new Mutation.Put(session("refused", 1)));
+    applyBatch(new Mutation.Put(session("old", 1)), new Mutation.Put(session("refused", 1)));
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("f1")).applied(1);
-    written(true, tally.refused(Reason.DISABLED_BACKEND, "backend 1").report());
+    completeWrite(true, tally.refused(Reason.DISABLED_BACKEND, "backend 1").report());
     assertThat(warnings()).containsExactly("sink-partial");
   }
 
-  private void written(boolean whole, ScopeReport... reports) {
-    feed.health().onWriteCompleted(this, List.of(reports), whole);
+  private void completeWrite(boolean fullWrite, ScopeReport... reports) {
+    feed.health().onWriteCompleted(this, List.of(reports), fullWrite);
   }
 
   private void apply(Entry entry) {
     table.apply(table.appliedIndex() + 1, EntryCodec.encode(entry));
   }
 
-  private void change(Mutation... changes) {
+  private void applyBatch(Mutation... changes) {
     apply(new Entry.Batch("a", 1, ++sequence, Arrays.asList(changes)));
   }
 
@@ -85,10 +85,10 @@ class LocalFeedTest {
 
   @Test
   void partialWriteWarningClearsOnceAllOldRecordsAreDeletedOrUpdated() {
-    change(new Mutation.Delete(session("old", 1).key()));
+    applyBatch(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // The client of the rejected session returns and is assigned an enabled backend.
-    change(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
+    applyBatch(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("VERIFIED");
     assertThat(feed.health().describeMissingRecords()).isNull();
@@ -99,24 +99,24 @@ class LocalFeedTest {
     pound.restart();
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("IDLE");
-    written(true, new ScopeReport.Tally(Scope.farm("f1")).applied(2).report());
+    completeWrite(true, new ScopeReport.Tally(Scope.farm("f1")).applied(2).report());
     assertThat(warnings()).isEmpty();
   }
 
   @Test
   void writeOfOneTableClearsOnlyThatTablesWarning() {
-    written(true, missing("T", 1), missing("U", 1));
-    written(false, missing("U", 0));
+    completeWrite(true, missingTableReport("T", 1), missingTableReport("U", 1));
+    completeWrite(false, missingTableReport("U", 0));
     assertThat(warnings()).containsExactly("sink-partial");
 
-    written(false, missing("T", 0));
+    completeWrite(false, missingTableReport("T", 0));
     assertThat(warnings()).isEmpty();
   }
 
-  private ScopeReport missing(String table, long count) {
+  private ScopeReport missingTableReport(String table, long count) {
     Mutation held =
         new Mutation.Put(new RecentEntry(new RecentKey(table, Bytes.of(new byte[4])), 0, 1));
-    change(held);
+    applyBatch(held);
     return new ScopeReport.Tally(Scope.table(table))
         .refused(Reason.TABLE_MISSING, count, "no rule names it")
         .report();
@@ -132,12 +132,12 @@ class LocalFeedTest {
   }
 
   private CancellableTask<List<ScopeReport>> write(
-      LocalFeed to, WriteOrder.Fence fence, FeedWriter.Purpose whom) {
-    return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), whom);
+      LocalFeed to, WriteOrder.Fence fence, FeedWriter.Purpose purpose) {
+    return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), purpose);
   }
 
-  private CancellableTask<List<ScopeReport>> write(FeedWriter.Purpose whom) {
-    return write(feed, WriteOrder.Fence.NONE, whom);
+  private CancellableTask<List<ScopeReport>> write(FeedWriter.Purpose purpose) {
+    return write(feed, WriteOrder.Fence.NONE, purpose);
   }
 
   private String state() {
@@ -155,11 +155,11 @@ class LocalFeedTest {
     pound.midWriteGate = second;
     pound.gate = null;
     first.countDown();
-    await().atMost(PATIENCE).until(() -> pound.writing.get() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> pound.writing.get() == 1);
     pound.midWriteGate = null;
     second.countDown();
-    assertThat(operators.result()).succeedsWithin(PATIENCE);
-    assertThat(promotions.result()).succeedsWithin(PATIENCE);
+    assertThat(operators.result()).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(promotions.result()).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("VERIFIED");
     assertThat(feed.status().sink().writes()).isEqualTo(3);
   }
@@ -167,26 +167,26 @@ class LocalFeedTest {
   /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
-  void writeTimeoutIsAFailureForEveryRequester(FeedWriter.Purpose whom) {
-    LocalFeed hasty =
+  void writeTimeoutIsAFailureForEveryRequester(FeedWriter.Purpose purpose) {
+    LocalFeed shortTimeoutFeed =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
     pound.gate = new CountDownLatch(1);
-    assertThat(write(hasty, WriteOrder.Fence.NONE, whom).result())
-        .failsWithin(PATIENCE)
+    assertThat(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result())
+        .failsWithin(AWAIT_TIMEOUT)
         .withThrowableOfType(ExecutionException.class)
         .withMessageContaining("timed out");
-    assertThat(hasty.status().sink().lastError()).contains("timed out");
-    assertThat(hasty.warnings())
+    assertThat(shortTimeoutFeed.status().sink().lastError()).contains("timed out");
+    assertThat(shortTimeoutFeed.warnings())
         .extracting(Warning::code)
-        .isEqualTo(whom == FeedWriter.Purpose.OPERATOR ? List.of() : List.of("sink-failed"));
+        .isEqualTo(purpose == FeedWriter.Purpose.OPERATOR ? List.of() : List.of("sink-failed"));
   }
 
   @Test
   void fencedWriteRaisesNoSinkFailedWarning() {
-    for (FeedWriter.Purpose whom : FeedWriter.Purpose.values()) {
-      assertThat(write(feed, () -> false, whom).result())
-          .failsWithin(PATIENCE)
+    for (FeedWriter.Purpose purpose : FeedWriter.Purpose.values()) {
+      assertThat(write(feed, () -> false, purpose).result())
+          .failsWithin(AWAIT_TIMEOUT)
           .withThrowableOfType(ExecutionException.class)
           .withCauseInstanceOf(FencedException.class);
       assertThat(feed.warnings()).noneMatch(warning -> warning.code().equals("sink-failed"));
@@ -201,9 +201,9 @@ class LocalFeedTest {
   @Test
   void writeAfterAFencedPromotionWriteUpdatesTheSinkState() {
     assertThat(write(feed, () -> false, FeedWriter.Purpose.PROMOTION).result())
-        .failsWithin(PATIENCE);
+        .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");
-    assertThat(write(FeedWriter.Purpose.OPERATOR).result()).succeedsWithin(PATIENCE);
+    assertThat(write(FeedWriter.Purpose.OPERATOR).result()).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("VERIFIED");
   }
 
@@ -214,23 +214,23 @@ class LocalFeedTest {
   @Test
   void unexpectedExceptionIsLoggedOncePerFeed() {
     Logger log = (Logger) LoggerFactory.getLogger(LocalFeed.class);
-    ListAppender<ILoggingEvent> said = new ListAppender<>();
-    said.start();
-    log.addAppender(said);
+    ListAppender<ILoggingEvent> appender = new ListAppender<>();
+    appender.start();
+    log.addAppender(appender);
     try {
-      LocalFeed first = failing(F1);
-      LocalFeed second = failing(Feed.RECENT);
+      LocalFeed first = failingFeed(F1);
+      LocalFeed second = failingFeed(Feed.RECENT);
       for (int i = 0; i < 3; i++) {
         assertThat(first.sink().pollEmptiedScopes()).isEmpty();
         assertThat(second.sink().pollEmptiedScopes()).isEmpty();
       }
-      assertThat(said.list)
+      assertThat(appender.list)
           .extracting(ILoggingEvent::getFormattedMessage)
           .satisfiesExactly(
               text -> assertThat(text).contains(F1.toString()),
               text -> assertThat(text).contains(Feed.RECENT.toString()));
     } finally {
-      log.detachAppender(said);
+      log.detachAppender(appender);
     }
   }
 
@@ -238,9 +238,10 @@ class LocalFeedTest {
    * Creates a feed whose sink throws an unexpected exception whenever it is polled for emptied
    * scopes.
    */
-  private static LocalFeed failing(Feed feed) {
+  private static LocalFeed failingFeed(Feed feed) {
     ScriptedEndpoint endpoint = new ScriptedEndpoint(feed);
-    endpoint.bug = new IllegalStateException("a bug");
-    return new LocalFeed(feed, endpoint, null, new NodeLoop("timer"), PATIENCE, new FeedCounters());
+    endpoint.emptiedFailure = new IllegalStateException("a bug");
+    return new LocalFeed(
+        feed, endpoint, null, new NodeLoop("timer"), AWAIT_TIMEOUT, new FeedCounters());
   }
 }

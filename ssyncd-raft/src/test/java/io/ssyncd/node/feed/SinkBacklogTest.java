@@ -14,7 +14,7 @@ class SinkBacklogTest {
 
   private final SinkBacklog backlog = new SinkBacklog(Feed.farm("f1"));
 
-  private Readiness at(long nanos) {
+  private Readiness readinessAt(long nanos) {
     return backlog.readiness(TOTAL, OptionalLong.empty(), nanos);
   }
 
@@ -25,8 +25,8 @@ class SinkBacklogTest {
 
   @Test
   void backlogOfAnUnwrittenSinkContainsAllRecords() {
-    assertThat(at(0).backlog()).isEqualTo(TOTAL);
-    assertThat(at(0).estimate()).isEqualTo(Duration.ofSeconds(10));
+    assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
+    assertThat(readinessAt(0).estimate()).isEqualTo(Duration.ofSeconds(10));
     assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
   }
 
@@ -44,33 +44,33 @@ class SinkBacklogTest {
     backlog.onContentsLost();
     backlog.onWriteSucceeded(write, 0, 0);
     backlog.onWriteEnded();
-    assertThat(at(0).state()).isEqualTo(Readiness.State.CATCHING_UP);
+    assertThat(readinessAt(0).state()).isEqualTo(Readiness.State.CATCHING_UP);
 
     write(0, 0);
-    assertThat(at(0)).isEqualTo(Readiness.READY);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
   }
 
   @Test
   void largeBacklogIsReportedImmediatelyAndSmallOneOnlyIfItPersists() {
     write(0, 0);
     backlog.addChanges(6_000);
-    assertThat(at(0)).isEqualTo(Readiness.READY);
-    assertThat(at(2 * SECOND).backlog()).isEqualTo(6_000);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
+    assertThat(readinessAt(2 * SECOND).backlog()).isEqualTo(6_000);
 
     write(0, 0);
-    assertThat(at(3 * SECOND)).isEqualTo(Readiness.READY);
+    assertThat(readinessAt(3 * SECOND)).isEqualTo(Readiness.READY);
     backlog.addChanges(24_000);
-    assertThat(at(3 * SECOND).backlog()).isEqualTo(24_000);
+    assertThat(readinessAt(3 * SECOND).backlog()).isEqualTo(24_000);
   }
 
   @Test
   void afterASnapshotAnyRecordMayBeMissing() {
     write(0, 0);
     backlog.onTableReplaced();
-    assertThat(at(0).backlog()).isEqualTo(TOTAL);
+    assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
 
     write(0, 0);
-    assertThat(at(0)).isEqualTo(Readiness.READY);
+    assertThat(readinessAt(0)).isEqualTo(Readiness.READY);
   }
 
   @Test

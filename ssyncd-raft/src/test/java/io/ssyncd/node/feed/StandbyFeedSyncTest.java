@@ -31,14 +31,14 @@ class StandbyFeedSyncTest {
           new ScriptedEndpoint(F1),
           null,
           new NodeLoop("timer"),
-          TestCluster.PATIENCE,
+          TestCluster.AWAIT_TIMEOUT,
           new FeedCounters());
   private final StandbyFeedSync feed =
       new StandbyFeedSync(local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
 
   private void write() throws Exception {
     List<ScopeReport> reports =
-        feed.write(new SessionTable(), WriteOrder.Fence.NONE, false)
+        feed.startWrite(new SessionTable(), WriteOrder.Fence.NONE, false)
             .result()
             .get(20, TimeUnit.SECONDS);
     feed.onWriteEnded(reports, Duration.ZERO);
@@ -47,20 +47,20 @@ class StandbyFeedSyncTest {
   @Test
   void sinkLagsBeforeItsFirstWriteAndAfterItIsEmptied() throws Exception {
     long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
-    assertThat(feed.lag()).isEqualTo(1);
+    assertThat(feed.lagEntries()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
     write();
-    assertThat(feed.lag()).isZero();
+    assertThat(feed.lagEntries()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
     feed.onEmptied(Set.of(), later);
-    assertThat(feed.lag()).isZero();
+    assertThat(feed.lagEntries()).isZero();
     feed.onEmptied(Set.of(Scope.farm("f1")), later);
     feed.onEmptied(Set.of(Scope.farm("f1")), later);
-    assertThat(feed.lag()).isEqualTo(1);
+    assertThat(feed.lagEntries()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();
     write();
-    assertThat(feed.lag()).isZero();
+    assertThat(feed.lagEntries()).isZero();
   }
 }

@@ -35,28 +35,28 @@ class HistoryScanTest {
     return new Mutation.Put(session(KEY, backend, at));
   }
 
-  private void open(long index) {
+  private void openEpoch(long index) {
     sequence = 0;
     scan.processEntry(index, index, new Entry.Open("lb1", UUID.randomUUID()));
   }
 
-  private void batch(long index, long epoch, Mutation... mutations) {
+  private void processBatch(long index, long epoch, Mutation... mutations) {
     scan.processEntry(index, index, new Entry.Batch("lb1", epoch, ++sequence, List.of(mutations)));
   }
 
-  private RecordHistory only() {
+  private RecordHistory singleHistory() {
     assertThat(scan.finish()).hasSize(1);
     return scan.finish().get(0);
   }
 
   @Test
   void theOriginIsTheChangeThatChoseTheBackendNotTheLastRefresh() {
-    open(1);
-    batch(2, 1, put(1, 10), new Mutation.Put(session(OTHER, 3, 1)));
-    batch(3, 1, put(2, 20));
-    batch(4, 1, put(2, 30));
+    openEpoch(1);
+    processBatch(2, 1, put(1, 10), new Mutation.Put(session(OTHER, 3, 1)));
+    processBatch(3, 1, put(2, 20));
+    processBatch(4, 1, put(2, 30));
 
-    RecordHistory history = only();
+    RecordHistory history = singleHistory();
     assertThat(history.changes()).map(RecordChange::index).containsExactly(2L, 3L, 4L);
     assertThat(history.origin()).isEqualTo(history.changes().get(1));
     assertThat(history.certain()).isTrue();
@@ -66,86 +66,88 @@ class HistoryScanTest {
   void originIsUncertainIfTheLogWasCompacted() {
     scan.restartAt(100);
     sequence = 41;
-    batch(120, 7, put(1, 10));
-    assertThat(only().origin()).isNotNull();
-    assertThat(only().certain()).isFalse();
+    processBatch(120, 7, put(1, 10));
+    assertThat(singleHistory().origin()).isNotNull();
+    assertThat(singleHistory().certain()).isFalse();
 
-    batch(130, 7, put(2, 20));
-    assertThat(only().certain()).as("it moved to another backend").isTrue();
+    processBatch(130, 7, put(2, 20));
+    assertThat(singleHistory().certain()).as("it moved to another backend").isTrue();
   }
 
   @Test
   void recordFoundOnlyInTheSnapshotHasNoHistory() {
     scan.restartAt(100);
 
-    assertThat(only().origin()).isNull();
-    assertThat(only().changes()).isEmpty();
+    assertThat(singleHistory().origin()).isNull();
+    assertThat(singleHistory().changes()).isEmpty();
   }
 
   @Test
   void ignoresStaleAndDuplicateBatches() {
-    open(1);
-    batch(2, 1, put(1, 10));
+    openEpoch(1);
+    processBatch(2, 1, put(1, 10));
     sequence--;
-    batch(3, 1, put(2, 20));
-    open(4);
+    processBatch(3, 1, put(2, 20));
+    openEpoch(4);
     sequence = 1;
-    batch(5, 1, put(3, 30));
+    processBatch(5, 1, put(3, 30));
     sequence = 0;
-    batch(6, 4, put(4, 40));
+    processBatch(6, 4, put(4, 40));
 
-    assertThat(only().changes()).map(RecordChange::index).containsExactly(2L, 6L);
+    assertThat(singleHistory().changes()).map(RecordChange::index).containsExactly(2L, 6L);
   }
 
   @Test
   void discardsALeadingStaleBatchOnceANewerEpochAppears() {
     scan.restartAt(100);
     sequence = 5;
-    batch(101, 50, put(1, 10));
+    processBatch(101, 50, put(1, 10));
     sequence = 2;
-    batch(102, 60, put(2, 20));
+    processBatch(102, 60, put(2, 20));
 
-    assertThat(only().changes()).map(RecordChange::index).containsExactly(102L);
+    assertThat(singleHistory().changes()).map(RecordChange::index).containsExactly(102L);
   }
 
   @Test
   void listsClearsAndRestoresButOmitsNoOpChanges() {
-    open(1);
-    batch(2, 1, new Mutation.Delete(KEY));
-    batch(3, 1, put(1, 10));
-    batch(4, 1, new Mutation.ClearScope(Scope.farm("f2")));
-    batch(5, 1, new Mutation.ClearScope(Scope.farm("f1")));
+    openEpoch(1);
+    processBatch(2, 1, new Mutation.Delete(KEY));
+    processBatch(3, 1, put(1, 10));
+    processBatch(4, 1, new Mutation.ClearScope(Scope.farm("f2")));
+    processBatch(5, 1, new Mutation.ClearScope(Scope.farm("f1")));
     UUID request = UUID.randomUUID();
     scan.processEntry(6, 6, new Entry.Restore(request, new Entry.RestoreStep.Begin(5)));
     scan.processEntry(
         7, 7, new Entry.Restore(request, new Entry.RestoreStep.Part(1, List.of(put(3, 4)))));
     scan.processEntry(8, 8, new Entry.Restore(request, new Entry.RestoreStep.End(1, 1, 0)));
-    assertThat(only().changes())
+    assertThat(singleHistory().changes())
         .map(RecordChange::what)
         .containsExactly(What.PUT, What.CLEAR, What.RESTORED);
-    assertThat(only().origin())
+    assertThat(singleHistory().origin())
         .isEqualTo(new RecordChange(8, 8, What.RESTORED, session(KEY, 3, 4)));
 
     Entry.Operation clear = new Entry.Operation.Clear(Kind.HTTP, null);
-    UUID wish = UUID.randomUUID();
-    scan.processEntry(9, 9, new Entry.Command(wish, clear));
-    scan.processEntry(10, 10, new Entry.Command(wish, clear));
-    assertThat(only().changes())
+    UUID clearRequest = UUID.randomUUID();
+    scan.processEntry(9, 9, new Entry.Command(clearRequest, clear));
+    scan.processEntry(10, 10, new Entry.Command(clearRequest, clear));
+    assertThat(singleHistory().changes())
         .map(RecordChange::index)
         .as("three are kept")
         .containsExactly(5L, 8L, 9L);
-    assertThat(only().older()).isEqualTo(1);
-    assertThat(only().origin()).isNull();
+    assertThat(singleHistory().older()).isEqualTo(1);
+    assertThat(singleHistory().origin()).isNull();
   }
 
   @Test
   void purgeIsListedAsADelete() {
-    open(1);
-    batch(2, 1, put(1, 10));
+    openEpoch(1);
+    processBatch(2, 1, put(1, 10));
     scan.processEntry(3, 3, new Entry.Purge(List.of(new Mutation.Delete(KEY)), 0, true));
 
-    assertThat(only().changes()).map(RecordChange::what).containsExactly(What.PUT, What.DELETE);
-    assertThat(only().origin()).isNull();
+    assertThat(singleHistory().changes())
+        .map(RecordChange::what)
+        .containsExactly(What.PUT, What.DELETE);
+    assertThat(singleHistory().origin()).isNull();
   }
 
   @Test
@@ -191,7 +193,7 @@ class HistoryScanTest {
         new HttpSession(LABELLED, 0x1000 + backend, Bytes.utf8("10.0.0." + backend), at));
   }
 
-  private HistoryScan aliased(long begin, HttpKey... held) {
+  private HistoryScan aliasedScan(long begin, HttpKey... held) {
     HistoryScan aliased =
         new HistoryScan(
             key -> ((HttpKey) key).key().equals(KEY.key()), LABELS, List.of(held), 10, 9);
@@ -201,39 +203,39 @@ class HistoryScanTest {
 
   @Test
   void labellingASessionKeepsItsOrigin() {
-    scan = aliased(1, LABELLED);
-    open(1);
-    batch(2, 1, put(1, 10));
-    batch(3, 1, labelled(1, 10), new Mutation.Delete(KEY));
-    batch(4, 1, labelled(1, 20));
+    scan = aliasedScan(1, LABELLED);
+    openEpoch(1);
+    processBatch(2, 1, put(1, 10));
+    processBatch(3, 1, labelled(1, 10), new Mutation.Delete(KEY));
+    processBatch(4, 1, labelled(1, 20));
 
-    assertThat(only().key()).isEqualTo(LABELLED);
-    assertThat(only().changes()).map(RecordChange::index).containsExactly(2L, 3L, 4L);
-    assertThat(only().origin()).isEqualTo(only().changes().get(0));
+    assertThat(singleHistory().key()).isEqualTo(LABELLED);
+    assertThat(singleHistory().changes()).map(RecordChange::index).containsExactly(2L, 3L, 4L);
+    assertThat(singleHistory().origin()).isEqualTo(singleHistory().changes().get(0));
 
-    batch(5, 1, labelled(2, 30));
-    assertThat(only().origin()).isEqualTo(only().changes().get(3));
-    batch(6, 1, new Mutation.Delete(LABELLED));
-    assertThat(only().origin()).isNull();
+    processBatch(5, 1, labelled(2, 30));
+    assertThat(singleHistory().origin()).isEqualTo(singleHistory().changes().get(3));
+    processBatch(6, 1, new Mutation.Delete(LABELLED));
+    assertThat(singleHistory().origin()).isNull();
   }
 
   @Test
   void deletingAPositionalKeyOlderThanTheLogIsNotListed() {
-    scan = aliased(100, LABELLED);
+    scan = aliasedScan(100, LABELLED);
     sequence = 41;
-    batch(120, 7, labelled(1, 10));
-    batch(121, 7, new Mutation.Delete(KEY));
+    processBatch(120, 7, labelled(1, 10));
+    processBatch(121, 7, new Mutation.Delete(KEY));
 
-    assertThat(only().changes()).map(RecordChange::index).containsExactly(120L);
-    assertThat(only().origin()).isNotNull();
-    assertThat(only().certain()).isFalse();
+    assertThat(singleHistory().changes()).map(RecordChange::index).containsExactly(120L);
+    assertThat(singleHistory().origin()).isNotNull();
+    assertThat(singleHistory().certain()).isFalse();
   }
 
   @Test
   void sessionStoredUnderTwoKeysHasAHistoryForEach() {
-    scan = aliased(1, KEY, LABELLED);
-    open(1);
-    batch(2, 1, put(1, 10), labelled(1, 10));
+    scan = aliasedScan(1, KEY, LABELLED);
+    openEpoch(1);
+    processBatch(2, 1, put(1, 10), labelled(1, 10));
 
     assertThat(scan.finish()).map(RecordHistory::key).containsExactly(KEY, LABELLED);
     assertThat(scan.finish()).allMatch(each -> each.changes().size() == 2);

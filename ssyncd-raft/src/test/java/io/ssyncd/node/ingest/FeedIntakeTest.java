@@ -19,18 +19,18 @@ class FeedIntakeTest {
   private final FeedCounters counters = new FeedCounters();
   private final TableLimits limits =
       new TableLimits(new NodeConfig.Limits(1_000_000, 1_000_000), table);
-  private int woken;
+  private int wakeUps;
 
   private FeedIntake intake(Feed feed, int keys) {
     return new FeedIntake(
-        feed.toString(), table, keys, counters, () -> woken++, () -> {}, () -> false);
+        feed.toString(), table, keys, counters, () -> wakeUps++, () -> {}, () -> false);
   }
 
   private static Mutation put(String key, long at) {
     return new Mutation.Put(session(key, at));
   }
 
-  private boolean take(FeedIntake intake) {
+  private boolean drainOneBatch(FeedIntake intake) {
     limits.beginBatch();
     return intake.drainInto(new BatchBuilder(), limits, kind -> true);
   }
@@ -47,11 +47,11 @@ class FeedIntakeTest {
     assertThat(counters.overflows()).isEqualTo(1);
     assertThat(counters.depth()).isEqualTo(8);
     assertThat(intake.pollOverflowRecovered()).isFalse();
-    assertThat(take(intake)).isTrue();
+    assertThat(drainOneBatch(intake)).isTrue();
     assertThat(intake.pollOverflowRecovered()).isTrue();
     assertThat(intake.pollOverflowRecovered()).isFalse();
     assertThat(intake.offer(put("new", 1))).isTrue();
-    assertThat(woken).isEqualTo(10);
+    assertThat(wakeUps).isEqualTo(10);
   }
 
   @Test
@@ -76,7 +76,7 @@ class FeedIntakeTest {
     assertThat(intake.pollOverflowRecovered()).isFalse();
     int batches = 0;
     while (!intake.pollOverflowRecovered()) {
-      assertThat(take(intake)).isTrue();
+      assertThat(drainOneBatch(intake)).isTrue();
       batches++;
     }
     assertThat(batches).isGreaterThan(taken / 20);
@@ -114,7 +114,7 @@ class FeedIntakeTest {
     intake.close();
     assertThat(intake.offer(put("late", 1))).isTrue();
     assertThat(counters.lateChanges()).isEqualTo(1);
-    assertThat(take(intake)).isFalse();
+    assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();
   }
 
@@ -125,7 +125,7 @@ class FeedIntakeTest {
       intake.offer(put("k" + i, 1));
     }
     int batches = 0;
-    while (take(intake)) {
+    while (drainOneBatch(intake)) {
       batches++;
     }
     assertThat(batches).isBetween(3, 20);

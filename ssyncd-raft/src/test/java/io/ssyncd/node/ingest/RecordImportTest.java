@@ -1,6 +1,6 @@
 package io.ssyncd.node.ingest;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -23,12 +23,12 @@ class RecordImportTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() {
+  void createCluster() {
     cluster = new TestCluster(directory, "a", "b", "c");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -40,14 +40,14 @@ class RecordImportTest {
   void importedRecordsReachAllMembers() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    try (RecordImport into = begin("a")) {
+    try (RecordImport recordImport = begin("a")) {
       for (int i = 0; i < 5_000; i++) {
-        assertThat(into.offer(new Mutation.Put(session("k" + i, 1)))).isTrue();
+        assertThat(recordImport.offer(new Mutation.Put(session("k" + i, 1)))).isTrue();
       }
-      into.committed().get();
-      assertThat(into.isOver()).isFalse();
+      recordImport.committed().get();
+      assertThat(recordImport.isOver()).isFalse();
       assertThat(cluster.node("a").table().counts().values()).containsExactly(5_000);
-      cluster.awaitCounts(5_000);
+      cluster.awaitSessionCountOnAll(5_000);
     }
   }
 
@@ -66,15 +66,15 @@ class RecordImportTest {
   void importEndsWhenLeadershipIsLost() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    try (RecordImport into = begin("a")) {
+    try (RecordImport recordImport = begin("a")) {
       cluster.electAndAwaitIngest("b");
-      await().atMost(PATIENCE).until(into::isOver);
-      assertThat(into.offer(new Mutation.Put(session("late", 1)))).isFalse();
-      into.committed().get();
+      await().atMost(AWAIT_TIMEOUT).until(recordImport::isOver);
+      assertThat(recordImport.offer(new Mutation.Put(session("late", 1)))).isFalse();
+      recordImport.committed().get();
     }
-    try (RecordImport into = begin("b")) {
-      assertThat(into.offer(new Mutation.Put(session("k", 1)))).isTrue();
-      cluster.awaitCounts(1);
+    try (RecordImport recordImport = begin("b")) {
+      assertThat(recordImport.offer(new Mutation.Put(session("k", 1)))).isTrue();
+      cluster.awaitSessionCountOnAll(1);
     }
   }
 
@@ -83,12 +83,12 @@ class RecordImportTest {
     cluster.limits = new NodeConfig.Limits(3, 10);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    try (RecordImport into = begin("a")) {
+    try (RecordImport recordImport = begin("a")) {
       for (int i = 0; i < 5; i++) {
-        into.offer(new Mutation.Put(session("k" + i, 1)));
+        recordImport.offer(new Mutation.Put(session("k" + i, 1)));
       }
-      into.committed().get();
-      assertThat(into.refused()).isEqualTo(2);
+      recordImport.committed().get();
+      assertThat(recordImport.refused()).isEqualTo(2);
     }
   }
 
@@ -96,18 +96,20 @@ class RecordImportTest {
   void appliesBackpressureWhenTheLogCannotKeepUp() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    cluster.log.hold("a");
-    try (RecordImport into = begin("a")) {
+    cluster.log.holdProposals("a");
+    try (RecordImport recordImport = begin("a")) {
       int taken = 0;
       while (taken <= 2 * ImportIntake.MAX_PENDING
-          && into.offer(new Mutation.Put(session("k" + taken, 1)))) {
+          && recordImport.offer(new Mutation.Put(session("k" + taken, 1)))) {
         taken++;
       }
       assertThat(taken).isGreaterThanOrEqualTo(ImportIntake.MAX_PENDING);
-      assertThat(into.offer(new Mutation.Put(session("one more", 1)))).isFalse();
-      cluster.log.release("a");
-      await().atMost(PATIENCE).until(() -> into.offer(new Mutation.Put(session("one more", 1))));
-      cluster.awaitCounts(taken + 1);
+      assertThat(recordImport.offer(new Mutation.Put(session("one more", 1)))).isFalse();
+      cluster.log.releaseProposals("a");
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> recordImport.offer(new Mutation.Put(session("one more", 1))));
+      cluster.awaitSessionCountOnAll(taken + 1);
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.node.members;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -25,23 +25,23 @@ class ClusterMemberViewTest {
   TestCluster cluster;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
   @Test
   void membersAreInSyncOnceTheirStatusMessagesAgree() {
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     for (String name : cluster.nodes.keySet()) {
-      await().atMost(PATIENCE).until(() -> cluster.node(name).status().inSync());
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node(name).status().inSync());
       NodeStatus status = cluster.node(name).status();
       assertThat(status.members()).hasSize(3);
       assertThat(status.members())
@@ -57,17 +57,19 @@ class ClusterMemberViewTest {
 
   @Test
   void partitionedMemberIsReportedAsUnreachableAndLagging() {
-    cluster.log.cut("c");
+    cluster.log.isolate("c");
     for (int i = 0; i < 5; i++) {
       int n = i;
-      cluster.f1("a").putRecord(session("k" + n, n));
+      cluster.farmEndpoint("a").putRecord(session("k" + n, n));
       await()
-          .atMost(PATIENCE)
+          .atMost(AWAIT_TIMEOUT)
           .until(() -> cluster.node("a").table().get(session("k" + n, 0).key()) != null);
     }
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNREACHABLE));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNREACHABLE));
+    await()
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () -> {
               NodeStatus.MemberStatus c = cluster.node("a").status().members().get(2);
@@ -80,19 +82,19 @@ class ClusterMemberViewTest {
     assertThat(cluster.node("c").status().quorum()).isFalse();
     assertThat(cluster.hasWarning("c", WarningCode.NO_QUORUM)).isTrue();
     cluster.log.heal("c");
-    await().atMost(PATIENCE).until(() -> cluster.node("a").status().inSync());
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().inSync());
   }
 
   @Test
   void warnsWhichMembersHaveDifferentFarmConfigurations() {
-    cluster.f1("a").digest = Optional.of("one");
-    cluster.f1("b").digest = Optional.of("two");
-    cluster.f1("c").digest = Optional.of("one");
+    cluster.farmEndpoint("a").digest = Optional.of("one");
+    cluster.farmEndpoint("b").digest = Optional.of("two");
+    cluster.farmEndpoint("c").digest = Optional.of("one");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .untilAsserted(
             () ->
                 assertThat(cluster.node("c").status().warnings())
@@ -102,9 +104,9 @@ class ClusterMemberViewTest {
                             assertThat(warning.text())
                                 .contains("farm f1")
                                 .contains("a, c versus b")));
-    cluster.f1("b").digest = Optional.of("one");
+    cluster.farmEndpoint("b").digest = Optional.of("one");
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> !cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
   }
 
@@ -113,10 +115,10 @@ class ClusterMemberViewTest {
     ClusterMemberView members =
         new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
-    await().atMost(PATIENCE).until(() -> members.balancersNeverContacted().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersNeverContacted().isEmpty());
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
-    assertThat(successors.losesLess("b", now)).isTrue();
-    assertThat(successors.losesLess("a", now)).isFalse();
-    assertThat(successors.losesLess("b", MemberReadiness.of(Map.of()))).isFalse();
+    assertThat(successors.isBetterPreparedThanSelf("b", now)).isTrue();
+    assertThat(successors.isBetterPreparedThanSelf("a", now)).isFalse();
+    assertThat(successors.isBetterPreparedThanSelf("b", MemberReadiness.of(Map.of()))).isFalse();
   }
 }

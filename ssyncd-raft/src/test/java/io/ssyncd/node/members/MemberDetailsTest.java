@@ -21,7 +21,7 @@ class MemberDetailsTest {
 
   /** Returns the details of a VIP holder whose clock is an hour ahead of the local clock. */
   private static MemberDetails details(boolean reachable, Instant startedByItsClock) {
-    MemberStatusMessage notice =
+    MemberStatusMessage statusMessage =
         new MemberStatusMessage(
             1,
             NodeState.FOLLOWER,
@@ -48,7 +48,7 @@ class MemberDetailsTest {
             Role.FOLLOWER,
             reachable,
             clock,
-            MemberStatusCodec.encode(notice));
+            MemberStatusCodec.encode(statusMessage));
     return ClusterMemberView.MemberInfo.of(member).details(CONTACT, NOW);
   }
 

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class MemberStatusCodecTest {
-  private static MemberStatusMessage notice(int farms) {
+  private static MemberStatusMessage statusMessage(int farms) {
     TreeMap<String, String> configurations = new TreeMap<>();
     for (int i = 0; i < farms; i++) {
       configurations.put("farm-ä-" + i, "0123456789abcdef".repeat(4));
@@ -34,13 +34,13 @@ class MemberStatusCodecTest {
         new FarmHealth(problems),
         configurations,
         farms,
-        marked(farms),
+        sampleDigest(farms),
         Set.of(UpgradeGate.LABELS, 127),
         new TreeMap<>(Map.of("f1", Bytes.of((byte) 1, (byte) -1), "f2", Bytes.EMPTY)),
         new TreeMap<>(Map.of(200, Bytes.utf8("its own"))));
   }
 
-  private static MemberStatusMessage.StateDigest marked(int farms) {
+  private static MemberStatusMessage.StateDigest sampleDigest(int farms) {
     TreeMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
     for (int i = 0; i < Math.min(farms, 40); i++) {
       scopes.put(Scope.farm("farm-ä-" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
@@ -79,32 +79,33 @@ class MemberStatusCodecTest {
 
   @Test
   void statusMessageSurvivesEncodingAndDecoding() {
-    assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(notice(3)))).isEqualTo(notice(3));
+    assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(statusMessage(3))))
+        .isEqualTo(statusMessage(3));
   }
 
   @Test
   void farmsThatDoNotFitAreLeftOut() {
-    byte[] bytes = MemberStatusCodec.encode(notice(1_000));
+    byte[] bytes = MemberStatusCodec.encode(statusMessage(1_000));
     assertThat(bytes.length).isLessThanOrEqualTo(ReplicatedLog.MAX_NOTICE_BYTES);
     assertThat(MemberStatusCodec.decode(bytes).configurations().size()).isBetween(50, 200);
-    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(notice(1_000).health());
+    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(statusMessage(1_000).health());
   }
 
   @Test
   void ignoresUnknownFieldsAndStatesOfANewerRelease() {
-    byte[] known = MemberStatusCodec.encode(notice(1));
+    byte[] known = MemberStatusCodec.encode(statusMessage(1));
     byte[] more = Arrays.copyOf(known, known.length + 5);
     more[known.length] = (byte) 200;
     more[known.length + 2] = 2;
-    assertThat(MemberStatusCodec.decode(more)).isEqualTo(notice(1));
+    assertThat(MemberStatusCodec.decode(more)).isEqualTo(statusMessage(1));
     byte[] strange = known.clone();
     strange[1 + 3 + 8 + 3] = 'X';
     assertThat(MemberStatusCodec.decode(strange).state()).isEqualTo(NodeState.FOLLOWER);
   }
 
   @Test
-  void missingHealthMeansGoodAndAnUnknownProblemMeansAway() {
-    byte[] bytes = MemberStatusCodec.encode(notice(0));
+  void missingHealthMeansHealthyAndAnUnknownProblemMeansUnavailable() {
+    byte[] bytes = MemberStatusCodec.encode(statusMessage(0));
     assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(FarmHealth.GOOD);
     byte[] reasonOfANewerOne = {1, 6, 0, 3, 99, 'f', '1'};
     assertThat(MemberStatusCodec.decode(reasonOfANewerOne).health().problems())
@@ -125,14 +126,14 @@ class MemberStatusCodecTest {
   }
 
   /** A member status message as the first release encoded it, in hexadecimal. */
-  private static final String OF_THE_FIRST_RELEASE =
+  private static final String FIRST_RELEASE_MESSAGE =
       "01010008000000000000004d020009494e47455354494e4703000101090001000400080000018bcfe568000a0008"
           + "00000000000000050600030166320700110000000000000046ff00000000000001010800130100000000"
           + "000000039f0000000000000166310500050266316162";
 
   @Test
   void firstReleaseMessageListsNoAdditionalRecordFormats() {
-    byte[] bytes = HexFormat.of().parseHex(OF_THE_FIRST_RELEASE);
+    byte[] bytes = HexFormat.of().parseHex(FIRST_RELEASE_MESSAGE);
     MemberStatusMessage read = MemberStatusCodec.decode(bytes);
     assertThat(read.supportedFormats()).isEmpty();
     assertThat(read.appliedIndex()).isEqualTo(77);
@@ -157,7 +158,7 @@ class MemberStatusCodecTest {
     assertThat(MemberStatusCodec.decode(new byte[0])).isNull();
     assertThat(MemberStatusCodec.decode(new byte[] {9, 1, 2})).isNull();
     SplittableRandom random = new SplittableRandom(Long.getLong("ssyncd.seed", System.nanoTime()));
-    byte[] known = MemberStatusCodec.encode(notice(3));
+    byte[] known = MemberStatusCodec.encode(statusMessage(3));
     for (int i = 0; i < 20_000; i++) {
       byte[] bytes = Arrays.copyOf(known, random.nextInt(known.length + 1));
       for (int j = random.nextInt(4); j > 0 && bytes.length > 0; j--) {
@@ -175,7 +176,7 @@ class MemberStatusCodecTest {
 
     assertThat(read.release()).isEqualTo("1.1");
     assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(read)).release()).isEqualTo("1.1");
-    assertThat(MemberStatusCodec.decode(HexFormat.of().parseHex(OF_THE_FIRST_RELEASE)).release())
+    assertThat(MemberStatusCodec.decode(HexFormat.of().parseHex(FIRST_RELEASE_MESSAGE)).release())
         .isNull();
   }
 }

@@ -66,7 +66,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void decodesNotices(String release) throws Exception {
+  void decodesMemberStatusMessages(String release) throws Exception {
     for (Map.Entry<String, MemberStatusMessage> sample :
         new WireSamples(release).notices().entrySet()) {
       assertThat(MemberStatusCodec.decode(bytes(release, sample.getKey())))

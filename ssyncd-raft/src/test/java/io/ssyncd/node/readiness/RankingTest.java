@@ -46,8 +46,8 @@ class RankingTest {
     assertThat(Ranking.isBetter(member(DEAF, REFUSING), member(Readiness.READY, DEAD))).isTrue();
     assertThat(Ranking.isBetter(member(FILLING, FILLING), member(Readiness.READY, DEAF))).isTrue();
     assertThat(Ranking.isBetter(GOOD, member(FILLING, Readiness.READY))).isTrue();
-    assertThat(Ranking.losesLess(GOOD, member(FILLING, Readiness.READY))).isFalse();
-    assertThat(Ranking.servesMore(GOOD, member(DEAF, Readiness.READY))).isFalse();
+    assertThat(Ranking.hasFewerOutagesOrLosses(GOOD, member(FILLING, Readiness.READY))).isFalse();
+    assertThat(Ranking.hasFewerOutages(GOOD, member(DEAF, Readiness.READY))).isFalse();
   }
 
   @Test
@@ -65,7 +65,7 @@ class RankingTest {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
 
-    assertThat(Ranking.servesMore(noFarm, noVip)).isTrue();
+    assertThat(Ranking.hasFewerOutages(noFarm, noVip)).isTrue();
     assertThat(Ranking.isWorseTarget(noFarm, noVip)).isFalse();
     assertThat(Ranking.SUCCESSOR_ORDER.compare(noFarm, noVip)).isPositive();
   }

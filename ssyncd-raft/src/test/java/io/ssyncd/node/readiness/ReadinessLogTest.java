@@ -15,11 +15,11 @@ class ReadinessLogTest {
   void logsTheLossOfContactWithAMemberOnce() {
     MemberReadiness ready = MemberReadiness.of(Map.of());
     ReadinessLog readiness = new ReadinessLog();
-    readiness.update(Map.of("lb1", ready, "lb3", ready));
+    readiness.logChanges(Map.of("lb1", ready, "lb3", ready));
 
-    try (CapturedLog log = CapturedLog.of(ReadinessLog.class)) {
-      readiness.update(Map.of("lb1", ready));
-      readiness.update(Map.of("lb1", ready));
+    try (CapturedLog log = CapturedLog.startCapturing(ReadinessLog.class)) {
+      readiness.logChanges(Map.of("lb1", ready));
+      readiness.logChanges(Map.of("lb1", ready));
 
       assertThat(log.messagesAt(INFO)).singleElement().asString().contains("lb3");
     }

@@ -98,7 +98,7 @@ class TrackPolicyTest {
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
     assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isZero();
-    policy.onLastKnownWritten();
+    policy.onLocalReplicaRestored();
     assertThat(value(policy, FOLLOWER, alone, 12 * SECOND)).isEqualTo(50);
   }
 
@@ -129,13 +129,13 @@ class TrackPolicyTest {
         .isZero();
   }
 
-  private int withProblem(
+  private int trackValueWithProblem(
       NodeConfig.Gate gate, int value, TrackPolicy.Rank rank, boolean yielding, long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
     TrackPolicy.TrackValue before = new TrackPolicy.TrackValue(value, "the promotion has finished");
     TrackPolicy.TrackValue after =
-        policy(gate).withReadiness(before, own, rank, yielding, verified, nowNanos);
+        policy(gate).adjustForReadiness(before, own, rank, yielding, verified, nowNanos);
     if (after.value() != value) {
       assertThat(after.why()).contains("nft: no map").doesNotContain(before.why());
     }
@@ -145,21 +145,25 @@ class TrackPolicyTest {
   @Test
   void aLeaderThatIsNotReadyLeavesTheVipToABetterMemberUntilTheDeadline() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
-    assertThat(withProblem(strict, 100, Rank.BEST, false, SECOND)).isEqualTo(50);
-    assertThat(withProblem(strict, 100, Rank.BEHIND, true, SECOND)).isEqualTo(-254);
-    assertThat(withProblem(strict, 100, Rank.BEHIND, true, 10 * SECOND)).isEqualTo(50);
-    assertThat(withProblem(strict, 100, Rank.OUTDONE, false, SECOND)).isEqualTo(50);
-    assertThat(withProblem(strict, -254, Rank.OUTDONE, false, SECOND)).isEqualTo(-254);
+    assertThat(trackValueWithProblem(strict, 100, Rank.BEST, false, SECOND)).isEqualTo(50);
+    assertThat(trackValueWithProblem(strict, 100, Rank.BEHIND, true, SECOND)).isEqualTo(-254);
+    assertThat(trackValueWithProblem(strict, 100, Rank.BEHIND, true, 10 * SECOND)).isEqualTo(50);
+    assertThat(trackValueWithProblem(strict, 100, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+        .isEqualTo(50);
+    assertThat(trackValueWithProblem(strict, -254, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+        .isEqualTo(-254);
   }
 
   @Test
   void thePriorityGateOrdersFollowersByReadiness() {
     NodeConfig.Gate priority = NodeConfig.Gate.PRIORITY;
-    assertThat(withProblem(priority, 0, Rank.BEST, false, SECOND)).isZero();
-    assertThat(withProblem(priority, 0, Rank.BEHIND, false, SECOND)).isEqualTo(-25);
-    assertThat(withProblem(priority, 0, Rank.OUTDONE, false, SECOND)).isEqualTo(-50);
-    assertThat(withProblem(priority, 100, Rank.BEHIND, false, SECOND)).isEqualTo(50);
-    assertThat(withProblem(priority, -254, Rank.OUTDONE, false, SECOND)).isEqualTo(-254);
+    assertThat(trackValueWithProblem(priority, 0, Rank.BEST, false, SECOND)).isZero();
+    assertThat(trackValueWithProblem(priority, 0, Rank.BEHIND, false, SECOND)).isEqualTo(-25);
+    assertThat(trackValueWithProblem(priority, 0, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+        .isEqualTo(-50);
+    assertThat(trackValueWithProblem(priority, 100, Rank.BEHIND, false, SECOND)).isEqualTo(50);
+    assertThat(trackValueWithProblem(priority, -254, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+        .isEqualTo(-254);
   }
 
   @Test
@@ -170,7 +174,7 @@ class TrackPolicyTest {
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(
             policy(NodeConfig.Gate.STRICT)
-                .withReadiness(ready, own, Rank.BEST, false, verified, SECOND))
+                .adjustForReadiness(ready, own, Rank.BEST, false, verified, SECOND))
         .isEqualTo(ready);
   }
 

@@ -11,40 +11,40 @@ class VipHoldTest {
   private final VipHold hold = new VipHold(Duration.ofSeconds(10));
 
   @BeforeEach
-  void hasServed() {
+  void markAsServing() {
     hold.onServing();
   }
 
-  private boolean keeps(VipLocation vip, boolean successorPromoted, long ms) {
+  private boolean keepsVip(VipLocation vip, boolean successorPromoted, long ms) {
     return hold.shouldKeepVip(vip, true, successorPromoted, Duration.ofMillis(ms).toNanos());
   }
 
   @Test
-  void doesNotResumeAfterTheVipHasLeft() {
-    assertThat(keeps(VipLocation.HERE, false, 0)).isTrue();
-    assertThat(keeps(VipLocation.ELSEWHERE, false, 1)).isFalse();
-    assertThat(keeps(VipLocation.HERE, false, 2)).isFalse();
+  void holdDoesNotResumeAfterTheVipHasLeft() {
+    assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
+    assertThat(keepsVip(VipLocation.ELSEWHERE, false, 1)).isFalse();
+    assertThat(keepsVip(VipLocation.HERE, false, 2)).isFalse();
   }
 
   @Test
   void endsIfThePromotedSuccessorDoesNotPreempt() {
-    assertThat(keeps(VipLocation.HERE, true, 0)).isTrue();
-    assertThat(keeps(VipLocation.HERE, false, 1_000)).isTrue();
-    assertThat(keeps(VipLocation.HERE, true, 2_000)).isTrue();
-    assertThat(keeps(VipLocation.HERE, true, 3_500)).isFalse();
+    assertThat(keepsVip(VipLocation.HERE, true, 0)).isTrue();
+    assertThat(keepsVip(VipLocation.HERE, false, 1_000)).isTrue();
+    assertThat(keepsVip(VipLocation.HERE, true, 2_000)).isTrue();
+    assertThat(keepsVip(VipLocation.HERE, true, 3_500)).isFalse();
   }
 
   @Test
   void endsShortlyAfterTheDeadline() {
-    assertThat(keeps(VipLocation.HERE, false, 0)).isTrue();
-    assertThat(keeps(VipLocation.HERE, false, 11_000)).isTrue();
-    assertThat(keeps(VipLocation.HERE, false, 11_500)).isFalse();
+    assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
+    assertThat(keepsVip(VipLocation.HERE, false, 11_000)).isTrue();
+    assertThat(keepsVip(VipLocation.HERE, false, 11_500)).isFalse();
   }
 
   @Test
   void endsWithThePromotionIfTheVipIsNotWatched() {
-    assertThat(keeps(VipLocation.UNKNOWN, false, 0)).isTrue();
-    assertThat(keeps(VipLocation.UNKNOWN, true, 1)).isFalse();
+    assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
+    assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }
 
   @Test

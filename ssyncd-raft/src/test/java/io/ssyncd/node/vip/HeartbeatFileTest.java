@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 class HeartbeatFileTest {
   @TempDir Path directory;
 
-  private static int check(Path file) throws Exception {
+  private static int runCheckScript(Path file) throws Exception {
     return new ProcessBuilder("/bin/sh", "../deploy/keepalived/ssyncd-alive", file.toString())
         .inheritIO()
         .start()
@@ -28,16 +28,16 @@ class HeartbeatFileTest {
     // Date the heartbeat an hour ahead, so that the result does not depend on the speed of this
     // test.
     Files.writeString(file, (beat + 360_000) + "\n");
-    assertThat(check(file)).isZero();
+    assertThat(runCheckScript(file)).isZero();
     Files.writeString(file, (beat - 100) + "\n");
-    assertThat(check(file)).as("reaches the limit while the check waits").isOne();
+    assertThat(runCheckScript(file)).as("reaches the limit while the check waits").isOne();
     Files.writeString(file, "garbage\n");
-    assertThat(check(file)).isZero();
+    assertThat(runCheckScript(file)).isZero();
 
     heartbeat.close();
     heartbeat.renew();
     assertThat(file).doesNotExist();
-    assertThat(check(file)).isZero();
+    assertThat(runCheckScript(file)).isZero();
   }
 
   @Test

@@ -14,7 +14,7 @@ class KeepalivedHealthProbeTest {
       new KeepalivedHealthProbe(
           new VipWatch.Host() {
             @Override
-            public boolean has(InetAddress address) {
+            public boolean hasAddress(InetAddress address) {
               return false;
             }
 
@@ -26,29 +26,29 @@ class KeepalivedHealthProbeTest {
           List.of(),
           true);
 
-  private String after(long... queueSizes) {
+  private String problemAfterPolls(long... queueSizes) {
     for (long size : queueSizes) {
       unreadBytes = size;
       obstacles.poll();
     }
-    return obstacles.obstacle();
+    return obstacles.vipUnavailableReason();
   }
 
   @Test
   void keepalivedCountsAsHungWhileItsGrownQueueStaysUnread() {
-    assertThat(after(0, 832, 1664)).contains("keepalived is hung");
-    assertThat(after(1664)).contains("keepalived is hung");
-    assertThat(after(0)).isNull();
+    assertThat(problemAfterPolls(0, 832, 1664)).contains("keepalived is hung");
+    assertThat(problemAfterPolls(1664)).contains("keepalived is hung");
+    assertThat(problemAfterPolls(0)).isNull();
   }
 
   @Test
   void onePacketThatIsNeverReadIsNoHang() {
-    assertThat(after(0, 832, 832, 832)).isNull();
-    assertThat(after(1664, 832, 832)).isNull();
+    assertThat(problemAfterPolls(0, 832, 832, 832)).isNull();
+    assertThat(problemAfterPolls(1664, 832, 832)).isNull();
   }
 
   @Test
   void aQueueThatWasFullBeforeTheDaemonStartedIsAHang() {
-    assertThat(after(212_992)).contains("keepalived is hung");
+    assertThat(problemAfterPolls(212_992)).contains("keepalived is hung");
   }
 }

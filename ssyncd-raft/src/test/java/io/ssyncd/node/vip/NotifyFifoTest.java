@@ -1,6 +1,6 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -28,7 +28,7 @@ public class NotifyFifoTest {
   private NotifyFifo fifo;
 
   @BeforeEach
-  void name() {
+  void createReader() {
     file = directory.resolve("keepalived.fifo");
     fifo = new NotifyFifo(file, "a", received::add);
   }
@@ -44,7 +44,7 @@ public class NotifyFifoTest {
   }
 
   /** Opens the FIFO for both reading and writing, as keepalived does. */
-  public static FileChannel keepalived(Path fifo) throws IOException {
+  public static FileChannel openAsKeepalived(Path fifo) throws IOException {
     return FileChannel.open(fifo, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }
 
@@ -53,21 +53,21 @@ public class NotifyFifoTest {
   }
 
   private void awaitLines(int lines) {
-    await().atMost(PATIENCE).until(() -> received.size() == lines);
+    await().atMost(AWAIT_TIMEOUT).until(() -> received.size() == lines);
   }
 
   private void awaitWarning(String part) {
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(() -> fifo.warning() != null && fifo.warning().text().contains(part));
   }
 
   @Test
   void readsLinesWrittenBeforeTheReaderStarted() throws Exception {
     createFifo(file);
-    try (FileChannel keepalived = keepalived(file)) {
+    try (FileChannel keepalived = openAsKeepalived(file)) {
       writeText(keepalived, MASTER);
-      fifo.begin();
+      fifo.start();
       awaitLines(1);
       writeText(keepalived, "nonsense\n" + MASTER);
       awaitLines(2);
@@ -78,10 +78,10 @@ public class NotifyFifoTest {
 
   @Test
   void warnsAboutAMissingFifoAndReadsItOnceCreated() throws Exception {
-    fifo.begin();
+    fifo.start();
     awaitWarning("does not exist");
     createFifo(file);
-    try (FileChannel keepalived = keepalived(file)) {
+    try (FileChannel keepalived = openAsKeepalived(file)) {
       writeText(keepalived, MASTER);
       awaitLines(1);
       assertThat(fifo.warning()).isNull();
@@ -91,8 +91,8 @@ public class NotifyFifoTest {
   @Test
   void reopensARecreatedFifo() throws Exception {
     createFifo(file);
-    fifo.begin();
-    try (FileChannel keepalived = keepalived(file)) {
+    fifo.start();
+    try (FileChannel keepalived = openAsKeepalived(file)) {
       writeText(keepalived, MASTER);
       awaitLines(1);
     }
@@ -100,7 +100,7 @@ public class NotifyFifoTest {
     fifo.closeIfReplaced();
     awaitWarning("does not exist");
     createFifo(file);
-    try (FileChannel keepalived = keepalived(file)) {
+    try (FileChannel keepalived = openAsKeepalived(file)) {
       writeText(keepalived, MASTER);
       awaitLines(2);
     }
@@ -109,13 +109,13 @@ public class NotifyFifoTest {
   @Test
   void warnsIfThePathIsNotAFifo() throws Exception {
     Files.writeString(file, MASTER);
-    fifo.begin();
+    fifo.start();
     awaitWarning("is not a FIFO");
     assertThat(received).isEmpty();
     assertThat(Files.readString(file)).isEqualTo(MASTER);
     Files.delete(file);
     createFifo(file);
-    try (FileChannel keepalived = keepalived(file)) {
+    try (FileChannel keepalived = openAsKeepalived(file)) {
       writeText(keepalived, MASTER);
       awaitLines(1);
     }
@@ -124,19 +124,19 @@ public class NotifyFifoTest {
   @Test
   void closeStopsTheThreadBlockedOnAnIdleFifo() throws Exception {
     createFifo(file);
-    fifo.begin();
-    await().atMost(PATIENCE).until(() -> threads() == 1);
+    fifo.start();
+    await().atMost(AWAIT_TIMEOUT).until(() -> readerThreadCount() == 1);
     fifo.close();
-    await().atMost(PATIENCE).until(() -> threads() == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> readerThreadCount() == 0);
   }
 
   @Test
   void closeSucceedsBeforeStart() {
     fifo.close();
-    assertThat(threads()).isZero();
+    assertThat(readerThreadCount()).isZero();
   }
 
-  private static long threads() {
+  private static long readerThreadCount() {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.getName().equals("ssyncd-keepalived-a"))
         .count();
@@ -147,7 +147,7 @@ public class NotifyFifoTest {
     Path real = directory.resolve("real");
     createFifo(real);
     StrangersTest.chownToNobody(Files.createSymbolicLink(file, real), "uid");
-    fifo.begin();
+    fifo.start();
     awaitWarning("user nobody");
   }
 }

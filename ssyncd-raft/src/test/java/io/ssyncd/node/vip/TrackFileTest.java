@@ -1,6 +1,6 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
@@ -43,17 +43,19 @@ class TrackFileTest {
       CountDownLatch gate = new CountDownLatch(1);
       cluster.hosts.get("a").prepare(TestCluster.F1).gate = gate;
       cluster.startAll();
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
       cluster.log.elect("a");
       cluster.awaitState("a", NodeState.WRITING);
-      await().during(java.time.Duration.ofMillis(150)).until(() -> cluster.track("a").equals("0"));
+      await()
+          .during(java.time.Duration.ofMillis(150))
+          .until(() -> cluster.readTrackValue("a").equals("0"));
       gate.countDown();
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
       cluster.electAndAwaitIngest("b");
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("0"));
-      await().atMost(PATIENCE).until(() -> cluster.track("b").equals("100"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
       cluster.stop("b");
-      assertThat(cluster.track("b")).isEqualTo("0");
+      assertThat(cluster.readTrackValue("b")).isEqualTo("0");
     }
   }
 
@@ -62,12 +64,12 @@ class TrackFileTest {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("-254"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
       cluster.electAndAwaitIngest("a");
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-      assertThat(cluster.track("b")).isEqualTo("-254");
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
       cluster.stop("a");
-      assertThat(cluster.track("a")).as("0 would leave it eligible").isEqualTo("-254");
+      assertThat(cluster.readTrackValue("a")).as("0 would leave it eligible").isEqualTo("-254");
       assertThat(cluster.trackFile("a").resolveSibling("a.stopped")).hasContent("-254");
     }
   }
@@ -77,11 +79,11 @@ class TrackFileTest {
     try (TestCluster cluster = new TestCluster(directory, "a")) {
       cluster.startAll();
       cluster.electAndAwaitIngest("a");
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
       Files.writeString(cluster.trackFile("a"), "0\n");
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
       Files.delete(cluster.trackFile("a"));
-      await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
     }
   }
 
@@ -199,7 +201,7 @@ class TrackFileTest {
       Files.createDirectories(cluster.trackFile("a").getParent());
       Files.writeString(cluster.trackFile("a"), "0\n");
       var unused = cluster.start("a");
-      assertThat(cluster.track("a")).isEqualTo("-254");
+      assertThat(cluster.readTrackValue("a")).isEqualTo("-254");
     }
   }
 

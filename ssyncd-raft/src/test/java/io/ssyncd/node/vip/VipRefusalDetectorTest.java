@@ -7,72 +7,73 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class VipRefusalDetectorTest {
-  private static final Duration PATIENCE = VipRefusalDetector.VRRP_STATE_DELAY;
+  private static final Duration STATE_DELAY = VipRefusalDetector.VRRP_STATE_DELAY;
   private final VrrpStateTracker states = new VrrpStateTracker(List.of());
   private final VipRefusalDetector refusal = new VipRefusalDetector(states, true);
   private String obstacle;
   private long nowNanos;
 
   private void reportState(VrrpState state, int priority) {
-    states.update(new VrrpLine(false, "VI_1", state, priority));
+    states.applyNotification(new VrrpLine(false, "VI_1", state, priority));
   }
 
-  private String reason(int told, Duration later) {
+  private String reason(int trackValue, Duration later) {
     nowNanos += later.toNanos();
-    return refusal.reason(told, obstacle, nowNanos);
+    return refusal.evaluateRefusalReason(trackValue, obstacle, nowNanos);
   }
 
   /**
    * Returns why keepalived refuses the VIP, after the current VRRP state has lasted long enough to
    * count.
    */
-  private String settled(int told) {
-    String unused = reason(told, Duration.ZERO);
-    return reason(told, PATIENCE);
+  private String reasonAfterDelay(int trackValue) {
+    String unused = reason(trackValue, Duration.ZERO);
+    return reason(trackValue, STATE_DELAY);
   }
 
   @Test
   void aFaultCountsOnceItPersistsAndClearsWithTheNextStateChange() {
     reportState(VrrpState.FAULT, 103);
     assertThat(reason(TrackFile.READY, Duration.ZERO)).isNull();
-    assertThat(reason(TrackFile.READY, PATIENCE)).isEqualTo(VipRefusalDetector.FAULT);
-    assertThat(reason(TrackFile.OUTDONE, Duration.ofHours(1))).isEqualTo(VipRefusalDetector.FAULT);
+    assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipRefusalDetector.FAULT);
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1)))
+        .isEqualTo(VipRefusalDetector.FAULT);
     assertThat(refusal.isFaulted()).isTrue();
     reportState(VrrpState.BACKUP, 53);
-    assertThat(reason(TrackFile.OUTDONE, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ZERO)).isNull();
     assertThat(refusal.isFaulted()).isFalse();
   }
 
   @Test
   void ignoresTheFaultThatTheStrictGateCauses() {
     reportState(VrrpState.FAULT, 103);
-    assertThat(settled(TrackFile.KEEP_AWAY)).isNull();
+    assertThat(reasonAfterDelay(TrackFile.FORCE_FAULT)).isNull();
   }
 
   @Test
   void reportsAnObstacleBehindTheStrictGateUntilItIsRemoved() {
     reportState(VrrpState.FAULT, 103);
     obstacle = VipRefusalDetector.NOT_RUNNING;
-    assertThat(reason(TrackFile.KEEP_AWAY, Duration.ZERO)).isNull();
-    assertThat(reason(TrackFile.KEEP_AWAY, VipRefusalDetector.HOST_PROBLEM_DELAY))
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.FORCE_FAULT, VipRefusalDetector.HOST_PROBLEM_DELAY))
         .isEqualTo(obstacle);
     obstacle = null;
-    assertThat(reason(TrackFile.KEEP_AWAY, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
   }
 
   @Test
   void reportsAStoppedKeepalivedUntilItStartsAgain() {
     reportState(VrrpState.STOP, 103);
-    assertThat(settled(TrackFile.KEEP_AWAY)).isEqualTo(VipRefusalDetector.NOT_RUNNING);
+    assertThat(reasonAfterDelay(TrackFile.FORCE_FAULT)).isEqualTo(VipRefusalDetector.NOT_RUNNING);
     reportState(VrrpState.FAULT, 103);
-    assertThat(reason(TrackFile.KEEP_AWAY, Duration.ZERO)).isNull();
+    assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
   }
 
   @Test
   void reportsTheLowestPriorityUntilItChanges() {
     reportState(VrrpState.BACKUP, 103);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
-    assertThat(settled(TrackFile.NOT_READY)).isEqualTo(VipRefusalDetector.LOWEST_PRIORITY);
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isEqualTo(VipRefusalDetector.LOWEST_PRIORITY);
     assertThat(reason(TrackFile.NOT_READY, Duration.ofHours(1))).isNotNull();
     reportState(VrrpState.BACKUP_PRIORITY, 103);
     assertThat(reason(TrackFile.NOT_READY, Duration.ZERO)).isNull();
@@ -86,22 +87,22 @@ class VipRefusalDetectorTest {
   void ignoresTheLowestPriorityThatTheTrackFileCauses() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
-    assertThat(settled(TrackFile.OUTDONE)).isNull();
+    assertThat(reasonAfterDelay(TrackFile.CANNOT_SERVE_ALL)).isNull();
   }
 
   @Test
   void remembersAnEarlierLowestPriorityForAMinute() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
-    assertThat(settled(TrackFile.NOT_READY)).isNotNull();
-    assertThat(reason(TrackFile.OUTDONE, Duration.ofSeconds(59))).isNotNull();
-    assertThat(reason(TrackFile.OUTDONE, Duration.ofSeconds(1))).isNull();
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(59))).isNotNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(1))).isNull();
   }
 
   /** Without {@code vrrp_notify_priority_changes}, keepalived would not report the recovery. */
   @Test
   void ignoresTheLowestPriorityWithoutPriorityNotifications() {
     reportState(VrrpState.BACKUP, 1);
-    assertThat(settled(TrackFile.NOT_READY)).isNull();
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNull();
   }
 }

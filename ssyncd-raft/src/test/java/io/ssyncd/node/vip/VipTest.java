@@ -1,6 +1,6 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.PATIENCE;
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -24,7 +24,7 @@ class VipTest {
   InetAddress vip;
 
   @BeforeEach
-  void make() throws Exception {
+  void startCluster() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -32,7 +32,7 @@ class VipTest {
   }
 
   @AfterEach
-  void end() {
+  void closeCluster() {
     cluster.close();
   }
 
@@ -40,14 +40,14 @@ class VipTest {
   void leaderWithoutTheVipStaysVerifiedAndReady() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    await().atMost(PATIENCE).until(() -> cluster.track("a").equals("100"));
-    await().atMost(PATIENCE).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
-    assertThat(cluster.f1("a").events).containsExactly("write", "wrote");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote");
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
-    assertThat(cluster.f1("a").ingesting()).isTrue();
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
   /** Two hosts can hold the VIP after a network partition, or after keepalived was killed. */
@@ -58,41 +58,41 @@ class VipTest {
     assertThat(cluster.hasWarning("a", WarningCode.VIP_TWICE)).isFalse();
     cluster.addresses.get("c").add(vip);
     for (String each : List.of("a", "b", "c")) {
-      await().atMost(PATIENCE).until(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
     }
     assertThat(cluster.node("b").status().warnings())
         .anyMatch(warning -> warning.text().contains("a and c"));
     cluster.addresses.get("c").clear();
-    await().atMost(PATIENCE).until(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
   }
 
   @Test
   void leadershipFollowsTheVip() {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("c").add(vip);
     cluster.awaitState("c", NodeState.INGESTING);
     cluster.awaitState("a", NodeState.FOLLOWER);
     assertThat(cluster.log.transfers()).containsExactly("c");
-    assertThat(cluster.f1("c").localRecords).hasSize(1);
+    assertThat(cluster.farmEndpoint("c").localRecords).hasSize(1);
   }
 
   @Test
   void leaderWithoutTheVipDoesNotReplicateDeletions() {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
-    cluster.f1("a").putRecord(session("k", 1));
-    cluster.awaitCounts(1);
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.awaitState("a", NodeState.VERIFIED);
-    cluster.f1("a").deleteRecord(session("k", 0).key());
+    cluster.farmEndpoint("a").deleteRecord(session("k", 0).key());
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    cluster.awaitCounts(1);
+    cluster.awaitSessionCountOnAll(1);
   }
 
   @Test
@@ -100,7 +100,7 @@ class VipTest {
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("b").add(vip);
     cluster.log.elect("a");
-    await().atMost(PATIENCE).until(() -> cluster.log.transfers().size() >= 3);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 3);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     cluster.log.refuseTransfers(false);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -112,7 +112,7 @@ class VipTest {
     cluster.electAndAwaitIngest("a");
     cluster.addresses.get("c").add(vip);
     await()
-        .atMost(PATIENCE)
+        .atMost(AWAIT_TIMEOUT)
         .until(
             () -> {
               cluster.node("a").transfer(null).get();
@@ -151,7 +151,7 @@ class VipTest {
 
   @Test
   void findsTheLoopbackAddressOnTheHost() throws Exception {
-    assertThat(VipWatch.Host.KERNEL.has(InetAddress.getByName("127.0.0.1"))).isTrue();
-    assertThat(VipWatch.Host.KERNEL.has(InetAddress.getByName("192.0.2.77"))).isFalse();
+    assertThat(VipWatch.Host.KERNEL.hasAddress(InetAddress.getByName("127.0.0.1"))).isTrue();
+    assertThat(VipWatch.Host.KERNEL.hasAddress(InetAddress.getByName("192.0.2.77"))).isFalse();
   }
 }

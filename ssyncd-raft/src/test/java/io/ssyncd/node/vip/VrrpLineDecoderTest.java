@@ -13,8 +13,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class VrrpLineDecoderTest {
-  private final List<VrrpLine> heard = new ArrayList<>();
-  private final VrrpLineDecoder lines = new VrrpLineDecoder(heard::add);
+  private final List<VrrpLine> decoded = new ArrayList<>();
+  private final VrrpLineDecoder lines = new VrrpLineDecoder(decoded::add);
 
   private void feed(String text) {
     lines.accept(ByteBuffer.wrap(text.getBytes(StandardCharsets.ISO_8859_1)));
@@ -23,7 +23,7 @@ class VrrpLineDecoderTest {
   @Test
   void parsesKeepalivedNotifyLines() {
     feed("INSTANCE \"VI_1\" MASTER 198\nGROUP \"G\" BACKUP 0\nINSTANCE \"a b\" FAULT\n");
-    assertThat(heard)
+    assertThat(decoded)
         .containsExactly(
             new VrrpLine(false, "VI_1", VrrpState.MASTER, 198),
             new VrrpLine(true, "G", VrrpState.BACKUP, 0),
@@ -74,7 +74,7 @@ class VrrpLineDecoderTest {
     feed("garbage\0\u00ff\nINSTANCE \"VI_1\" BACKUP 100\n");
     feed("x".repeat(10_000) + "\n");
     feed("INSTANCE \"VI_1\" MASTER 100\n");
-    assertThat(heard)
+    assertThat(decoded)
         .extracting(VrrpLine::state)
         .containsExactly(VrrpState.BACKUP, VrrpState.MASTER);
     assertThat(lines.malformedLineCount()).isEqualTo(2);

@@ -11,7 +11,8 @@ class RedactionTest {
   void omitsTheSubjectClusterFromTheTextButKeepsTheField() {
     Map<String, String> fields = Map.of("member", "lb3", "subject", "cluster");
 
-    Warning shown = Redaction.forPublic(new Warning("member-unreachable", "secret", fields));
+    Warning shown =
+        Redaction.redactForStatusPage(new Warning("member-unreachable", "secret", fields));
 
     assertThat(shown.text()).contains("(lb3)").doesNotContain("secret");
     assertThat(shown.fields()).isEqualTo(fields);
@@ -21,7 +22,7 @@ class RedactionTest {
   void namesAnyOtherSubject() {
     Map<String, String> fields = Map.of("member", "lb3", "subject", "http shop");
 
-    Warning shown = Redaction.forPublic(new Warning("sink-failed", "secret", fields));
+    Warning shown = Redaction.redactForStatusPage(new Warning("sink-failed", "secret", fields));
 
     assertThat(shown.text()).contains("(lb3, http shop)").doesNotContain("secret");
   }

@@ -17,7 +17,7 @@ class PackedMapTest {
    * The offset of the key's length byte. In an encoded Pound session, the byte follows two 4-byte
    * IDs.
    */
-  private static final int COUNTED_AT = 8;
+  private static final int KEY_LENGTH_OFFSET = 8;
 
   private static final int KEYS = 800;
 
@@ -25,13 +25,13 @@ class PackedMapTest {
   private enum Hashes implements PackedMap.Hash {
     GOOD {
       @Override
-      public long of(byte[] from, int at, int length) {
-        return SipHash.RANDOMLY_KEYED.of(from, at, length);
+      public long hash(byte[] from, int at, int length) {
+        return SipHash.RANDOMLY_KEYED.hash(from, at, length);
       }
     },
     ALL_ALIKE {
       @Override
-      public long of(byte[] from, int at, int length) {
+      public long hash(byte[] from, int at, int length) {
         return -1;
       }
     },
@@ -41,13 +41,13 @@ class PackedMapTest {
      */
     MOSTLY_ALIKE {
       @Override
-      public long of(byte[] from, int at, int length) {
+      public long hash(byte[] from, int at, int length) {
         return from[at + length - 1] & 0x11;
       }
     }
   }
 
-  private final RandomRecords drawn = RandomRecords.dense(KEYS);
+  private final RandomRecords generator = RandomRecords.withRepeatingKeys(KEYS);
   private final Map<Bytes, Bytes> model = new HashMap<>();
   private final Map<PackedView, Map<Bytes, Bytes>> views = new HashMap<>();
   private long sum;
@@ -55,74 +55,77 @@ class PackedMapTest {
   @ParameterizedTest
   @EnumSource
   void behavesLikeAHashMapAndViewsAreImmutable(Hashes hashes) {
-    PackedMap map = new PackedMap(COUNTED_AT, hashes);
+    PackedMap map = new PackedMap(KEY_LENGTH_OFFSET, hashes);
     for (int round = 0; round < 6; round++) {
       // Alternate rounds mostly fill and mostly empty the map.
       int deletes = round % 2 == 0 ? 10 : 90;
       for (int i = 0; i < 2_000; i++) {
-        change(map, drawn.below(100) < deletes);
-        if (drawn.below(400) == 0) {
+        change(map, generator.nextInt(100) < deletes);
+        if (generator.nextInt(400) == 0) {
           views.put(map.view(), new HashMap<>(model));
         }
       }
-      compare(map);
+      assertMatchesModel(map);
     }
-    views.forEach((view, then) -> assertThat(contents(view)).as("%s", drawn).isEqualTo(then));
+    views.forEach((view, then) -> assertThat(contents(view)).as("%s", generator).isEqualTo(then));
     List.copyOf(model.keySet()).forEach(key -> remove(map, key));
-    assertThat(map.size()).as("%s", drawn).isZero();
+    assertThat(map.size()).as("%s", generator).isZero();
     assertThat(map.view().cursor().next()).isFalse();
-    assertThat(sum).as("%s", drawn).isZero();
+    assertThat(sum).as("%s", generator).isZero();
   }
 
   private void change(PackedMap map, boolean delete) {
-    Bytes key = key(drawn.below(KEYS));
+    Bytes key = key(generator.nextInt(KEYS));
     if (delete) {
       remove(map, key);
       return;
     }
-    int length = drawn.below(300) == 0 ? 30_000 : drawn.below(60);
-    Bytes record = drawn.below(10) == 0 ? model.getOrDefault(key, key) : behind(key, length);
+    int length = generator.nextInt(300) == 0 ? 30_000 : generator.nextInt(60);
+    Bytes record =
+        generator.nextInt(10) == 0
+            ? model.getOrDefault(key, key)
+            : recordWithRandomValue(key, length);
     Bytes before = model.put(key, record);
-    boolean changed = map.put(record.toArray(), record.length(), this::gone);
-    assertThat(changed).as("%s", drawn).isEqualTo(!record.equals(before));
+    boolean changed = map.put(record.toArray(), record.length(), this::onRecordRemoved);
+    assertThat(changed).as("%s", generator).isEqualTo(!record.equals(before));
     sum += changed ? record.hashCode() : 0;
   }
 
   private void remove(PackedMap map, Bytes key) {
-    assertThat(map.remove(key.toArray(), this::gone))
-        .as("%s", drawn)
+    assertThat(map.remove(key.toArray(), this::onRecordRemoved))
+        .as("%s", generator)
         .isEqualTo(model.remove(key) != null);
   }
 
-  private void gone(byte[] from, int at, int length) {
+  private void onRecordRemoved(byte[] from, int at, int length) {
     sum -= Bytes.of(from, at, length).hashCode();
   }
 
   private static Bytes key(int number) {
-    byte[] key = new byte[COUNTED_AT + 1 + 2 + number % 3];
-    key[COUNTED_AT] = (byte) (2 + number % 3);
-    key[COUNTED_AT + 1] = (byte) (number >> 8);
-    key[COUNTED_AT + 2] = (byte) number;
+    byte[] key = new byte[KEY_LENGTH_OFFSET + 1 + 2 + number % 3];
+    key[KEY_LENGTH_OFFSET] = (byte) (2 + number % 3);
+    key[KEY_LENGTH_OFFSET + 1] = (byte) (number >> 8);
+    key[KEY_LENGTH_OFFSET + 2] = (byte) number;
     return Bytes.of(key);
   }
 
-  private Bytes behind(Bytes key, int length) {
+  private Bytes recordWithRandomValue(Bytes key, int length) {
     byte[] record = new byte[key.length() + length];
     System.arraycopy(key.toArray(), 0, record, 0, key.length());
-    System.arraycopy(drawn.bytes(length).toArray(), 0, record, key.length(), length);
+    System.arraycopy(generator.bytes(length).toArray(), 0, record, key.length(), length);
     return Bytes.of(record);
   }
 
-  private void compare(PackedMap map) {
-    assertThat(map.size()).as("%s", drawn).isEqualTo(model.size());
-    assertThat(contents(map.view())).as("%s", drawn).isEqualTo(model);
+  private void assertMatchesModel(PackedMap map) {
+    assertThat(map.size()).as("%s", generator).isEqualTo(model.size());
+    assertThat(contents(map.view())).as("%s", generator).isEqualTo(model);
     assertThat(sum)
-        .as("%s", drawn)
+        .as("%s", generator)
         .isEqualTo(model.values().stream().mapToLong(Bytes::hashCode).sum());
     for (int number = 0; number < KEYS; number++) {
       Bytes key = key(number);
       Bytes found = map.get(key.toArray(), Bytes::of);
-      assertThat(found).as("%s", drawn).isEqualTo(model.get(key));
+      assertThat(found).as("%s", generator).isEqualTo(model.get(key));
     }
   }
 
@@ -134,7 +137,9 @@ class PackedMapTest {
       Bytes record = Bytes.of(cursor.bytes(), cursor.offset(), cursor.length());
       PackedView.Cursor there = view.cursor(index++);
       assertThat(Bytes.of(there.bytes(), there.offset(), there.length())).isEqualTo(record);
-      contents.put(Bytes.of(record.toArray(), 0, COUNTED_AT + 1 + record.at(COUNTED_AT)), record);
+      contents.put(
+          Bytes.of(record.toArray(), 0, KEY_LENGTH_OFFSET + 1 + record.at(KEY_LENGTH_OFFSET)),
+          record);
     }
     assertThat(view.size()).isEqualTo(index).isEqualTo(contents.size());
     return contents;
@@ -146,15 +151,15 @@ class PackedMapTest {
    */
   @Test
   void segmentsStayShortWhileTheMapGrows() {
-    PackedMap map = new PackedMap(COUNTED_AT);
+    PackedMap map = new PackedMap(KEY_LENGTH_OFFSET);
     List<Integer> longest = new ArrayList<>();
     for (int number = 0; number < 50_000; number++) {
-      byte[] record = new byte[COUNTED_AT + 1 + 32];
-      record[COUNTED_AT] = 4;
+      byte[] record = new byte[KEY_LENGTH_OFFSET + 1 + 32];
+      record[KEY_LENGTH_OFFSET] = 4;
       for (int i = 0; i < 4; i++) {
-        record[COUNTED_AT + 1 + i] = (byte) (number >> 8 * i);
+        record[KEY_LENGTH_OFFSET + 1 + i] = (byte) (number >> 8 * i);
       }
-      assertThat(map.put(record, record.length, this::gone)).isTrue();
+      assertThat(map.put(record, record.length, this::onRecordRemoved)).isTrue();
       if (Integer.bitCount(number) == 1) {
         longest.add(map.view().maxSegmentBytes());
       }

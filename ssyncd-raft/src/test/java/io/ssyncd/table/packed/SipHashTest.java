@@ -24,7 +24,7 @@ class SipHashTest {
     for (int i = 0; i < length; i++) {
       bytes[3 + i] = (byte) i;
     }
-    assertThat(new SipHash(0, 0).of(bytes, 3, length))
+    assertThat(new SipHash(0, 0).hash(bytes, 3, length))
         .isEqualTo(Long.parseUnsignedLong(expected, 16));
   }
 }

@@ -53,8 +53,8 @@ record ChangedRecords(
         .keySet()
         .forEach(
             key -> {
-              if (!records.containsKey(key) && key instanceof OpaqueKey its) {
-                deletedKeys.add(its);
+              if (!records.containsKey(key) && key instanceof OpaqueKey opaqueKey) {
+                deletedKeys.add(opaqueKey);
               }
             });
     return before.isEmpty()

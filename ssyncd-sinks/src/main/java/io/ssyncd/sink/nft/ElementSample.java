@@ -42,9 +42,9 @@ final class ElementSample {
    * Updates the sample after a write: adds the elements that are now in the nftables map, and drops
    * the removed keys.
    */
-  void update(Stream<Element> inPlace, Collection<Bytes> removed) {
+  void recordWrite(Stream<Element> presentElements, Collection<Bytes> removed) {
     removed.forEach(expiryByKey::remove);
-    inPlace.limit(MAX_SIZE).forEach(each -> expiryByKey.put(each.key(), each.endMs()));
+    presentElements.limit(MAX_SIZE).forEach(each -> expiryByKey.put(each.key(), each.endMs()));
     for (Iterator<Bytes> oldest = expiryByKey.keySet().iterator();
         expiryByKey.size() > MAX_SIZE; ) {
       oldest.next();
@@ -58,7 +58,7 @@ final class ElementSample {
    *
    * @param current the ruleset's generation number; see {@link NftMaps#generation}
    */
-  boolean isDue(OptionalLong current) {
+  boolean needsVerification(OptionalLong current) {
     if (current.isEmpty() || !current.equals(generation)) {
       generation = current;
       unverified = expiryByKey.size();

@@ -57,7 +57,7 @@ final class ElementWriter {
   private final Map<Bytes, Element> existing;
   private final List<Element> written = new ArrayList<>();
   private final Map<Element, String> failed = new IdentityHashMap<>();
-  private int inPlace;
+  private int upToDateElements;
   private int expired;
   private int full;
 
@@ -94,7 +94,7 @@ final class ElementWriter {
    * them.
    */
   int upToDateCount() {
-    return inPlace;
+    return upToDateElements;
   }
 
   /** Returns the number of elements that expired before they could be written. */
@@ -189,13 +189,13 @@ final class ElementWriter {
     }
   }
 
-  private boolean expiresTooLate(Element wanted, long mostMs) {
+  private boolean expiresTooLate(Element wanted, long maxExcessMs) {
     Element current = existing.get(wanted.key());
     if (current == null || !current.data().equals(wanted.data())) {
       return false;
     }
     long late = current.endMs() - wanted.endMs();
-    return late > SLOW_MS && late <= mostMs;
+    return late > SLOW_MS && late <= maxExcessMs;
   }
 
   private static long millisSince(long nanos) {
@@ -250,7 +250,7 @@ final class ElementWriter {
     for (Element each : batch) {
       Element current = existing.get(each.key());
       if (current != null && isUpToDate(each, current)) {
-        inPlace++;
+        upToDateElements++;
       } else if (each.endMs() <= now) {
         expired++;
       } else if (current == null && isFull) {

@@ -87,7 +87,7 @@ final class NftDesiredElements {
 
   private void addRecentClients(RecentToNftConverter clients, ScopeReport.Tally tally) {
     if (!RecentToNftConverter.isAddressToMarkMap(map)) {
-      int count = clients.count(cluster);
+      int count = clients.countEntries(cluster);
       String type = NftElementFormatter.formatType(map.key(), map.data());
       tally.refused(
           Reason.TYPE_DIFFERS,
@@ -121,13 +121,13 @@ final class NftDesiredElements {
   }
 
   /** Returns the keys to look up in the kernel, or empty if the entire map must be listed. */
-  Optional<Collection<Bytes>> keys() {
+  Optional<Collection<Bytes>> keysToLookUp() {
     return records
         .deletedKeys()
         .map(
             gone -> {
               Set<Bytes> keys = new HashSet<>(byKey.keySet());
-              keys.addAll(keys(map, gone));
+              keys.addAll(toKernelKeys(map, gone));
               return keys;
             });
   }
@@ -136,7 +136,7 @@ final class NftDesiredElements {
    * Converts record keys to the kernel's representation. Keys whose type does not match the map are
    * skipped.
    */
-  static List<Bytes> keys(MapShape map, Collection<OpaqueKey> of) {
+  static List<Bytes> toKernelKeys(MapShape map, Collection<OpaqueKey> of) {
     return of.stream()
         .filter(key -> NftEntry.keyType(key).filter(map.key()::equals).isPresent())
         .map(key -> map.key().swapMarks(NftEntry.registers(key)))
@@ -152,8 +152,8 @@ final class NftDesiredElements {
    * Returns whether a local element was deleted from the replicated state after its last packet on
    * this host.
    */
-  boolean wasDeletedAfterLastUse(Element there, long nowMs) {
-    NftEntry entry = NftEntry.of(map, there, nowMs);
+  boolean wasDeletedAfterLastUse(Element localElement, long nowMs) {
+    NftEntry entry = NftEntry.of(map, localElement, nowMs);
     long atMs = droppedAtMs(entry);
     if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
       atMs = Math.max(atMs, recent.get().droppedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
@@ -165,7 +165,7 @@ final class NftDesiredElements {
    * Returns whether the given element has been deleted from the replicated state since this write
    * began.
    */
-  boolean isDeletedMeanwhile(Element wanted, long nowMs) {
+  boolean wasDeletedDuringWrite(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
         && droppedAtMs(entry) != Long.MIN_VALUE

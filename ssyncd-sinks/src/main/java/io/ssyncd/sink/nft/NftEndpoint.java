@@ -69,7 +69,7 @@ public final class NftEndpoint implements Endpoint {
             new ReadinessPoller.Check() {
               @Override
               public Readiness run(TableView table) throws IOException {
-                written.verify();
+                written.checkForLostElements();
                 return check.run(table);
               }
 
@@ -82,7 +82,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.get(table));
+    return Optional.of(readiness.latestResult(table));
   }
 
   @Override

@@ -75,13 +75,13 @@ public final class NftEndpoints implements EndpointFactory {
 
   @Override
   public Fields identityOf(SessionKey key) {
-    if (!(key instanceof OpaqueKey its)) {
+    if (!(key instanceof OpaqueKey opaqueKey)) {
       return Fields.NONE;
     }
     List<Object> fields = new ArrayList<>(List.of("key", NftElementFormatter.formatKey(key)));
     Optional<FieldTypes> type = NftEntry.keyType(key);
     if (type.isPresent()) {
-      List<String> texts = type.get().texts(NftEntry.registers(its));
+      List<String> texts = type.get().texts(NftEntry.registers(opaqueKey));
       for (int i = 0; i < texts.size(); i++) {
         FieldType field = type.get().fields().get(i);
         if (field == FieldType.IPV4_ADDR || field == FieldType.IPV6_ADDR) {

@@ -40,10 +40,12 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
       }
       for (String table : farmTables(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
-        if (rules != null && forwarding.blocks(rules, IpForwardingSettings.Family.IPV4)) {
+        if (rules != null
+            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.Family.IPV4)) {
           all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
-        if (rules != null && forwarding.blocks(rules, IpForwardingSettings.Family.IPV6)) {
+        if (rules != null
+            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.Family.IPV6)) {
           all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }

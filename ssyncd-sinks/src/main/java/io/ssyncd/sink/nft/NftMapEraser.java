@@ -81,7 +81,7 @@ final class NftMapEraser {
     while (deleteRounds < MAX_DELETE_ROUNDS) {
       Map<Bytes, Element> existing = new HashMap<>();
       maps.list(map, each -> existing.put(each.key(), each));
-      existing.values().removeIf(each -> each.endMs() == 0 || isNewer(map, each, began));
+      existing.values().removeIf(each -> each.endMs() == 0 || wasUsedAfter(map, each, began));
       if (!existing.isEmpty()) {
         removed +=
             new ElementWriter(maps, map, Fence.NONE, existing)
@@ -98,7 +98,7 @@ final class NftMapEraser {
             + " deletions, some of its old elements remain");
   }
 
-  private static boolean isNewer(MapShape map, Element each, long thanMs) {
+  private static boolean wasUsedAfter(MapShape map, Element each, long thanMs) {
     return NftEntry.of(map, each, System.currentTimeMillis()).usedMs() > thanMs;
   }
 
@@ -116,30 +116,31 @@ final class NftMapEraser {
             .map(OpaqueKey.class::cast)
             .collect(
                 Collectors.groupingBy(OpaqueKey::scopeName, TreeMap::new, Collectors.toList()));
-    int gone = 0;
+    int deletedCount = 0;
     ScopeFailures failures = new ScopeFailures("map", "purged");
-    for (Map.Entry<String, List<OpaqueKey>> its : byMap.entrySet()) {
+    for (Map.Entry<String, List<OpaqueKey>> mapKeys : byMap.entrySet()) {
       try {
-        MapShape map = maps.find(its.getKey()).orElse(null);
-        gone += map == null ? 0 : deleteElements(map, its.getValue());
+        MapShape map = maps.find(mapKeys.getKey()).orElse(null);
+        deletedCount += map == null ? 0 : deleteElements(map, mapKeys.getValue());
       } catch (NoSuchFileException e) {
         log.info(
-            "The nftables map {} disappeared before its elements could be purged.", its.getKey());
+            "The nftables map {} disappeared before its elements could be purged.",
+            mapKeys.getKey());
       } catch (IOException e) {
-        failures.add(its.getKey(), e);
+        failures.add(mapKeys.getKey(), e);
       }
     }
     failures.throwIfAny();
-    return gone;
+    return deletedCount;
   }
 
   private int deleteElements(MapShape map, List<OpaqueKey> keys)
       throws IOException, InterruptedException, FencedException {
     Map<Bytes, Element> existing = new HashMap<>();
     ElementWriter writer = new ElementWriter(maps, map, Fence.NONE, existing);
-    writer.refreshFromKernel(NftDesiredElements.keys(map, keys));
-    int gone = writer.remove(List.copyOf(existing.keySet()));
-    log.info("Purged {} elements from the nftables map {}.", gone, map.name());
-    return gone;
+    writer.refreshFromKernel(NftDesiredElements.toKernelKeys(map, keys));
+    int deletedCount = writer.remove(List.copyOf(existing.keySet()));
+    log.info("Purged {} elements from the nftables map {}.", deletedCount, map.name());
+    return deletedCount;
   }
 }

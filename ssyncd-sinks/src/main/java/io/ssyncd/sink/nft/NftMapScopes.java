@@ -83,6 +83,6 @@ final class NftMapScopes {
    */
   int countRecords(String map, TableView cluster) {
     return cluster.counts().getOrDefault(new Scope(Kind.NFT, map), 0)
-        + recentConverter(map).map(clients -> clients.count(cluster)).orElse(0);
+        + recentConverter(map).map(clients -> clients.countEntries(cluster)).orElse(0);
   }
 }

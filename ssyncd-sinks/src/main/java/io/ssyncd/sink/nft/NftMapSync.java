@@ -80,7 +80,7 @@ final class NftMapSync {
   int run(Predicate<Bytes> backends) throws IOException, InterruptedException, FencedException {
     ElementWriter writer = new ElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
-    plan(backends);
+    planChanges(backends);
     if (deletedLocally > 0) {
       tally.note(
           deletedLocally
@@ -112,7 +112,7 @@ final class NftMapSync {
         .forEach(
             (element, why) ->
                 tally.mismatched(NftElementFormatter.formatElement(map, element) + ": " + why));
-    readBack(writer);
+    verifyWrittenElements(writer);
     return existing.size();
   }
 
@@ -121,7 +121,7 @@ final class NftMapSync {
    * now in the map, and drops the deleted ones.
    */
   void updateSample(ElementSample sample) {
-    sample.update(existing.values().stream().filter(each -> wanted.has(each.key())), dropped);
+    sample.recordWrite(existing.values().stream().filter(each -> wanted.has(each.key())), dropped);
   }
 
   /**
@@ -131,8 +131,8 @@ final class NftMapSync {
   private int estimateDryRun() {
     int staying = existing.size() - dropped.size();
     int missing = (int) writes.stream().filter(this::isNew).count();
-    int room = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
-    int over = Math.max(0, missing - room);
+    int freeSlots = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
+    int over = Math.max(0, missing - freeSlots);
     tally
         .applied(writes.size() - over)
         .removed(dropped.size())
@@ -151,7 +151,7 @@ final class NftMapSync {
    * deleted are also looked up individually.
    */
   private void loadExistingElements(ElementWriter writer) throws IOException {
-    Optional<Collection<Bytes>> keys = wanted.keys();
+    Optional<Collection<Bytes>> keys = wanted.keysToLookUp();
     if (keys.isPresent()) {
       writer.refreshFromKernel(keys.get());
       return;
@@ -173,7 +173,7 @@ final class NftMapSync {
     return !existing.containsKey(each.key());
   }
 
-  private void plan(Predicate<Bytes> backends) {
+  private void planChanges(Predicate<Bytes> backends) {
     long now = System.currentTimeMillis();
     int known = 0;
     for (Element each : wanted.all()) {
@@ -185,7 +185,7 @@ final class NftMapSync {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
-      } else if (current == null && wanted.isDeletedMeanwhile(each, now)) {
+      } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
         // The element was deleted from the replicated state during this write. This test must come
         // after the {@code seenByPoller} test, because the poller forgets a key once its deletion
         // is committed.
@@ -242,9 +242,9 @@ final class NftMapSync {
         && wanted.wasDeletedAfterLastUse(current, System.currentTimeMillis());
   }
 
-  private void recordDryRunAction(String verb, Supplier<String> element) {
+  private void recordDryRunAction(String action, Supplier<String> element) {
     if (order.dryRun()) {
-      tally.planned(verb, element);
+      tally.planned(action, element);
     }
   }
 
@@ -260,9 +260,9 @@ final class NftMapSync {
    * Verifies the written elements. An element that a packet has refreshed since the write does not
    * count as a mismatch.
    */
-  private void readBack(ElementWriter writer) throws IOException {
+  private void verifyWrittenElements(ElementWriter writer) throws IOException {
     List<Element> written = writer.written();
-    if (wanted.keys().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
+    if (wanted.keysToLookUp().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
       writer.refreshFromKernel(written.stream().map(Element::key).toList());
     } else if (!written.isEmpty()) {
       existing.clear();
@@ -270,7 +270,7 @@ final class NftMapSync {
     }
     // On a busy host, a slow lookup can distort the computed expiry time, so read apparent
     // mismatches again.
-    for (int looks = 0; looks < MAX_RECHECKS; looks++) {
+    for (int rechecks = 0; rechecks < MAX_RECHECKS; rechecks++) {
       List<Bytes> off =
           written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();
       writer.refreshFromKernel(off);

@@ -49,7 +49,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private final NftBackendSets backends;
   private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
-  private final NftMapCompatibilityCheck fit;
+  private final NftMapCompatibilityCheck compatibilityCheck;
 
   private @Nullable NftMaps kernel;
   private boolean unreadable;
@@ -78,7 +78,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
-    this.fit = new NftMapCompatibilityCheck(scopes);
+    this.compatibilityCheck = new NftMapCompatibilityCheck(scopes);
   }
 
   @Override
@@ -105,7 +105,8 @@ final class NftReadiness implements ReadinessPoller.Check {
     expected.addAll(selected.keySet());
     for (String name : expected) {
       MapShape map = selected.get(name);
-      Readiness found = map == null ? missing(name) : check(map, mapsWithRecords, table);
+      Readiness found =
+          map == null ? readinessForMissingMap(name) : checkMap(map, mapsWithRecords, table);
       boolean isGlob = name.contains("*") || name.contains("?");
       if (found.isProblem()
           && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(tableOf(name)))) {
@@ -125,15 +126,15 @@ final class NftReadiness implements ReadinessPoller.Check {
                     .asDeliberate());
       }
     }
-    fit.retain(selected.keySet());
+    compatibilityCheck.retain(selected.keySet());
     return result;
   }
 
-  private static Readiness missing(String name) {
+  private static Readiness readinessForMissingMap(String name) {
     return Readiness.unavailable("the map " + name + " is missing");
   }
 
-  private Readiness check(MapShape map, Set<String> mapsWithRecords, TableView table)
+  private Readiness checkMap(MapShape map, Set<String> mapsWithRecords, TableView table)
       throws IOException {
     boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
@@ -151,7 +152,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     if (hasRecords && emptySet != null) {
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
     }
-    return hasRecords ? result.worseOf(fit.check(map, table)) : result;
+    return hasRecords ? result.worseOf(compatibilityCheck.check(map, table)) : result;
   }
 
   private Set<String> otherMapNames(MapShape map) {
@@ -193,7 +194,7 @@ final class NftReadiness implements ReadinessPoller.Check {
             || (mapsWithRecords.stream().noneMatch(other -> tableOf(other).equals(table))
                 && !(ipv6 && active.dnat4()));
     if (inUse
-        && forwarding.blocks(
+        && forwarding.isNeededButDisabled(
             active, ipv6 ? IpForwardingSettings.Family.IPV6 : IpForwardingSettings.Family.IPV4)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"

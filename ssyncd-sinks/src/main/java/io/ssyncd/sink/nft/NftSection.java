@@ -117,10 +117,10 @@ public final class NftSection {
       } else if (!maps.match(map)) {
         fromRecent.wrong(map, "names a map that is not in nft.maps; add the map to nft.maps");
       }
-      KindSettings its = fromRecent.section(map);
-      String tables = its.required("tables");
+      KindSettings mapSection = fromRecent.section(map);
+      String tables = mapSection.required("tables");
       if (!RECENT.matcher(tables).matches()) {
-        its.wrong(
+        mapSection.wrong(
             "tables",
             "must contain 0x* and no other * (the * matches a backend's firewall mark in hex), as"
                 + " in \"_shop_0x*_sessions\"; \""
@@ -128,13 +128,14 @@ public final class NftSection {
                 + "\" does not");
         tables = "0x*";
       }
-      if (!its.has("seconds")) {
-        its.wrong(
+      if (!mapSection.has("seconds")) {
+        mapSection.wrong(
             "seconds",
             "is missing; set it to the --seconds value of the iptables rules that use these"
                 + " tables");
       }
-      all.put(map, new RecentTables(tables, its.integer("seconds", 60, 1, Integer.MAX_VALUE)));
+      all.put(
+          map, new RecentTables(tables, mapSection.integer("seconds", 60, 1, Integer.MAX_VALUE)));
     }
     return all;
   }

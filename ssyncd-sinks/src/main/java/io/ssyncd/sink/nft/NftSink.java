@@ -103,8 +103,8 @@ public final class NftSink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder ours = toMapOrder(order);
-    if (ours.scopes().isEmpty() && !order.scopes().isEmpty()) {
+    WriteOrder mapOrder = toMapOrder(order);
+    if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
     warningChecker.setReplicatedState(order.table());
@@ -112,7 +112,7 @@ public final class NftSink implements SessionSink {
     ScopeFailures failures = new ScopeFailures("map", "written");
     List<ScopeReport> reports;
     try {
-      reports = maps.runExclusively(in -> write(ours, in, failures));
+      reports = maps.runExclusively(in -> write(mapOrder, in, failures));
     } catch (IOException e) {
       warnings.warn(
           NftWarningChecker.UNAVAILABLE,
@@ -120,7 +120,7 @@ public final class NftSink implements SessionSink {
           "Cannot access nftables, so no elements can be written: " + e.getMessage());
       throw e;
     } finally {
-      warnings.end(ours);
+      warnings.end(mapOrder);
     }
     failures.throwIfAny();
     return reports;
@@ -179,7 +179,7 @@ public final class NftSink implements SessionSink {
 
   private List<ScopeReport> write(WriteOrder order, NftMaps in, ScopeFailures failures)
       throws IOException, InterruptedException, FencedException {
-    SortedMap<String, Optional<MapShape>> found = find(order, in);
+    SortedMap<String, Optional<MapShape>> found = findRequestedMaps(order, in);
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<String, Optional<MapShape>> each : found.entrySet()) {
       String name = each.getKey();
@@ -201,7 +201,7 @@ public final class NftSink implements SessionSink {
    * Looks up the maps that the write request covers. The value is empty for a map that does not
    * exist on this host.
    */
-  private SortedMap<String, Optional<MapShape>> find(WriteOrder order, NftMaps in)
+  private SortedMap<String, Optional<MapShape>> findRequestedMaps(WriteOrder order, NftMaps in)
       throws IOException {
     SortedMap<String, Optional<MapShape>> found = new TreeMap<>();
     for (Scope scope : order.scopes()) {
@@ -246,12 +246,12 @@ public final class NftSink implements SessionSink {
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
     // On a follower only ssyncd changes the map, so standby sync needs to write only the changed
     // records. A periodic write request that names no map compares all records.
-    Map<SessionKey, SessionRecord> held =
+    Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
     ChangedRecords changed =
-        order.scopes().isEmpty() || held.isEmpty()
+        order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? ChangedRecords.all(records)
-            : ChangedRecords.since(written.lastWrittenRecords(map), held);
+            : ChangedRecords.since(written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
       reportOtherIpVersionClients(map, recent.get(), order, in, tally);
@@ -261,10 +261,10 @@ public final class NftSink implements SessionSink {
     long elements = write.run(backends.backendFilter(map, in, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
-      written.add(map, report.complete() ? held : Map.of());
-      write.updateSample(written.sample(map));
+      written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
+      write.updateSample(written.sampleFor(map));
     }
-    warn(map, Math.max(elements, records.size()), report);
+    warnAboutTypeAndSize(map, Math.max(elements, records.size()), report);
     return Optional.of(order.routine() ? report : logReport(report));
   }
 
@@ -294,7 +294,7 @@ public final class NftSink implements SessionSink {
     }
   }
 
-  private void warn(MapShape map, long elements, ScopeReport report) {
+  private void warnAboutTypeAndSize(MapShape map, long elements, ScopeReport report) {
     long differ = report.reasons().getOrDefault(Reason.TYPE_DIFFERS, 0L);
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
@@ -305,7 +305,7 @@ public final class NftSink implements SessionSink {
               + " elements do not fit the type of the nftables map "
               + map.name()
               + " and are not written. Example: "
-              + Redaction.quote(example));
+              + Redaction.markPrivate(example));
     }
     if (NftWarningChecker.isNearlyFull(map, elements)) {
       warnings.warn(
@@ -352,7 +352,7 @@ public final class NftSink implements SessionSink {
       log.info(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.quote(report.examples().stream().findFirst().orElse("")));
+          Redaction.markPrivate(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }
@@ -371,14 +371,14 @@ public final class NftSink implements SessionSink {
    */
   SortedMap<Scope, Integer> clear(Set<Scope> wanted) throws IOException, InterruptedException {
     return erase(
-        (in, erasure) -> {
+        (in, eraser) -> {
           List<MapShape> all = new ArrayList<>(in.all());
           all.removeIf(
               map ->
                   !scopes.isSelected(map.name())
                       || map.objection().isPresent()
                       || !wanted.isEmpty() && !wanted.contains(new Scope(Kind.NFT, map.name())));
-          return erasure.clear(all);
+          return eraser.clear(all);
         });
   }
 
@@ -387,12 +387,12 @@ public final class NftSink implements SessionSink {
    * command.
    */
   int deleteElements(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return erase((in, erasure) -> erasure.deleteElements(keys));
+    return erase((in, eraser) -> eraser.deleteElements(keys));
   }
 
   @FunctionalInterface
   private interface EraseOperation<T> {
-    T apply(NftMaps in, NftMapEraser erasure)
+    T apply(NftMaps in, NftMapEraser eraser)
         throws IOException, InterruptedException, FencedException;
   }
 

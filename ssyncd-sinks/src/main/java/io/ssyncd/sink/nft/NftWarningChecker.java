@@ -47,29 +47,29 @@ final class NftWarningChecker {
 
   /** Returns whether the cause of the given warning for the given map no longer exists. */
   boolean isResolved(String code, String map) {
-    TableView held = cluster;
-    if (held == null) {
+    TableView replicatedState = cluster;
+    if (replicatedState == null) {
       return false;
     }
     if (code.equals(UNAVAILABLE)) {
       return maps.tryQuery(in -> Optional.of(in.all()), Optional.empty()).isPresent();
     }
-    int count = scopes.countRecords(map, held);
+    int count = scopes.countRecords(map, replicatedState);
     return count == 0
-        || code.equals(MISSING) && find(map).isPresent()
-        || code.equals(FULL) && find(map).filter(now -> !isNearlyFull(now, count)).isPresent();
+        || code.equals(MISSING) && findMap(map).isPresent()
+        || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
   }
 
   /** Returns whether all problems in a write report have since been resolved. */
   boolean isResolved(ScopeReport report) {
-    TableView held = cluster;
-    if (held == null || report.complete()) {
-      return held != null;
+    TableView replicatedState = cluster;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
     }
     String map = report.scope().name();
     long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
-    return scopes.countRecords(map, held) == 0
-        || report.mismatched() == 0 && report.refused() == missing && find(map).isPresent();
+    return scopes.countRecords(map, replicatedState) == 0
+        || report.mismatched() == 0 && report.refused() == missing && findMap(map).isPresent();
   }
 
   /**
@@ -78,13 +78,14 @@ final class NftWarningChecker {
    *
    * @param before the previous result, which is returned if the maps cannot be queried right now
    */
-  Optional<Warning> findMissingMaps(TableView held, Optional<Warning> before) {
-    return maps.tryQuery(in -> findMissingMaps(in, held), before);
+  Optional<Warning> findMissingMaps(TableView replicatedState, Optional<Warning> before) {
+    return maps.tryQuery(in -> findMissingMaps(in, replicatedState), before);
   }
 
-  private Optional<Warning> findMissingMaps(NftMaps in, TableView held) throws IOException {
+  private Optional<Warning> findMissingMaps(NftMaps in, TableView replicatedState)
+      throws IOException {
     List<String> missing = new ArrayList<>();
-    for (String map : scopes.mapsWithRecords(held)) {
+    for (String map : scopes.mapsWithRecords(replicatedState)) {
       if (in.find(map).isEmpty()) {
         missing.add(map);
       }
@@ -100,7 +101,7 @@ final class NftWarningChecker {
                     + " backend assignment. Load the farm's nftables rules."));
   }
 
-  private Optional<MapShape> find(String map) {
+  private Optional<MapShape> findMap(String map) {
     return maps.tryQuery(in -> in.find(map), Optional.empty());
   }
 }

@@ -73,7 +73,7 @@ final class RecentToNftConverter {
   }
 
   /** Returns the total number of replicated entries in the matching xt_recent tables. */
-  int count(TableView cluster) {
+  int countEntries(TableView cluster) {
     return cluster.counts().entrySet().stream()
         .filter(each -> includesTable(each.getKey()))
         .mapToInt(Map.Entry::getValue)
@@ -91,10 +91,10 @@ final class RecentToNftConverter {
       if (!includesTable(scope)) {
         continue;
       }
-      Bytes mark = bytes(parseMark(scope.name()).orElseThrow());
+      Bytes mark = markToBytes(parseMark(scope.name()).orElseThrow());
       for (SessionRecord record : cluster.records(scope)) {
         if (record instanceof RecentEntry entry && entry.key().address().length() == length) {
-          NftEntry its =
+          NftEntry element =
               new NftEntry(
                   map.name(),
                   map.key(),
@@ -103,7 +103,7 @@ final class RecentToNftConverter {
                   mark,
                   tables.seconds() * SECOND,
                   entry.lastSeenMs());
-          latest.merge(its.key(), its, (a, b) -> b.usedMs() > a.usedMs() ? b : a);
+          latest.merge(element.key(), element, (a, b) -> b.usedMs() > a.usedMs() ? b : a);
         }
       }
     }
@@ -143,7 +143,7 @@ final class RecentToNftConverter {
     return tables.tables();
   }
 
-  private static Bytes bytes(long mark) {
+  private static Bytes markToBytes(long mark) {
     return Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt((int) mark).array());
   }
 }

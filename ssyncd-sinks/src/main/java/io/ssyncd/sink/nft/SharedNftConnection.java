@@ -46,7 +46,7 @@ final class SharedNftConnection implements AutoCloseable {
     try {
       return work.apply(getOrOpen());
     } catch (IOException e) {
-      handleFailure(e);
+      closeUnlessMapMissing(e);
       throw e;
     } finally {
       lock.unlock();
@@ -64,7 +64,7 @@ final class SharedNftConnection implements AutoCloseable {
     try {
       return closed ? fallback : query.apply(getOrOpen());
     } catch (IOException e) {
-      handleFailure(e);
+      closeUnlessMapMissing(e);
       log.debug("Cannot query the nftables maps: {}", e.toString());
       return fallback;
     } finally {
@@ -85,7 +85,7 @@ final class SharedNftConnection implements AutoCloseable {
    * Closes the connection after any error other than a missing map, because its state is then
    * unknown.
    */
-  private void handleFailure(IOException why) {
+  private void closeUnlessMapMissing(IOException why) {
     if (!(why instanceof NoSuchFileException)) {
       closeConnection();
     }

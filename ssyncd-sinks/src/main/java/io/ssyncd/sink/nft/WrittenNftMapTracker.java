@@ -30,7 +30,10 @@ final class WrittenNftMapTracker {
   /** The pause after a poll is at least this many times the poll's duration. */
   private static final int PAUSE_TO_WORK_RATIO = 100;
 
-  /** The total number of element lookups in one call of {@link #verify}, divided among the maps. */
+  /**
+   * The total number of element lookups in one call of {@link #checkForLostElements}, divided among
+   * the maps.
+   */
   private static final int LOOKUPS_PER_CHECK = 512;
 
   private static final int MIN_LOOKUPS_PER_MAP = 4;
@@ -48,11 +51,11 @@ final class WrittenNftMapTracker {
   private final Map<String, ElementSample> samples = new HashMap<>();
 
   /** Maps that lost elements and have not been reported by {@link #pollMapsToRewrite} yet. */
-  private final Set<Scope> damaged = ConcurrentHashMap.newKeySet();
+  private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #pollMapsToRewrite} was called since the last {@link #verify}, which indicates
-   * that this member is a follower.
+   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements},
+   * which indicates that this member is a follower.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -74,7 +77,7 @@ final class WrittenNftMapTracker {
    * @param records the records now in the map; empty if some were not written, or if packets may
    *     change the map
    */
-  void add(MapShape map, Map<SessionKey, SessionRecord> records) {
+  void recordWrite(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new WrittenMap(map.identity(), records));
   }
 
@@ -107,7 +110,7 @@ final class WrittenNftMapTracker {
   /**
    * Returns the sample of a map's written elements. The caller must hold the lock of {@link #maps}.
    */
-  ElementSample sample(MapShape map) {
+  ElementSample sampleFor(MapShape map) {
     return samples.computeIfAbsent(map.name(), unused -> new ElementSample());
   }
 
@@ -124,24 +127,25 @@ final class WrittenNftMapTracker {
    * reports the affected maps. Does nothing on the leader, where missing elements are replicated as
    * deletions. May be called from any thread.
    */
-  void verify() {
+  void checkForLostElements() {
     if (polledSinceVerify.getAndSet(false)) {
-      damaged.addAll(maps.tryQuery(this::findDamaged, Set.of()));
+      mapsWithLostElements.addAll(maps.tryQuery(this::findMapsWithLostElements, Set.of()));
     }
   }
 
-  private Set<Scope> findDamaged(NftMaps in) throws IOException {
+  private Set<Scope> findMapsWithLostElements(NftMaps in) throws IOException {
     Set<Scope> found = new HashSet<>();
     OptionalLong generation = in.generation();
     int limit = Math.max(MIN_LOOKUPS_PER_MAP, LOOKUPS_PER_CHECK / Math.max(1, samples.size()));
     for (Map.Entry<String, ElementSample> each : Map.copyOf(samples).entrySet()) {
       ElementSample sample = each.getValue();
-      Optional<MapShape> map = sample.isDue(generation) ? in.find(each.getKey()) : Optional.empty();
+      Optional<MapShape> map =
+          sample.needsVerification(generation) ? in.find(each.getKey()) : Optional.empty();
       if (map.isPresent() && sample.detectMissingElement(in, map.get(), limit)) {
         log.info(
             "The nftables map {} has lost elements. They will be written again.", each.getKey());
         samples.remove(each.getKey());
-        add(map.get(), Map.of());
+        recordWrite(map.get(), Map.of());
         found.add(new Scope(Kind.NFT, each.getKey()));
       }
     }
@@ -151,8 +155,8 @@ final class WrittenNftMapTracker {
   /** Returns the maps that were re-created or lost elements. Each event is reported only once. */
   Set<Scope> pollMapsToRewrite() {
     polledSinceVerify.set(true);
-    Set<Scope> found = new HashSet<>(damaged);
-    damaged.removeAll(found);
+    Set<Scope> found = new HashSet<>(mapsWithLostElements);
+    mapsWithLostElements.removeAll(found);
     found.addAll(findRecreatedIfDue());
     return found;
   }
@@ -176,7 +180,7 @@ final class WrittenNftMapTracker {
         log.info(
             "The nftables map {} was re-created. Its elements will be written again.",
             written.getKey());
-        add(now.get(), Map.of());
+        recordWrite(now.get(), Map.of());
         samples.remove(written.getKey());
         found.add(new Scope(Kind.NFT, written.getKey()));
       }

@@ -59,7 +59,7 @@ public final class BackupListener implements AutoCloseable {
   private final HostRecords localRecords;
   private final LegacyBackupCounters counters = new LegacyBackupCounters();
   private final RepeatedFailure warningLimiter = new RepeatedFailure();
-  private final Set<LegacyBackupConnection> links = ConcurrentHashMap.newKeySet();
+  private final Set<LegacyBackupConnection> connections = ConcurrentHashMap.newKeySet();
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-backups"));
   private final BooleanSupplier isLeader;
@@ -134,12 +134,12 @@ public final class BackupListener implements AutoCloseable {
   public BackupFigures figures() {
     return new BackupFigures(
         server != null,
-        links.size(),
-        links.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
+        connections.size(),
+        connections.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
         config.maxWaiting(),
-        counters.frames(),
-        counters.notSent(),
-        counters.dropped(),
+        counters.frameCount(),
+        counters.notSentByReason(),
+        counters.disconnectsByReason(),
         counters.wereMultipleServicesSent());
   }
 
@@ -149,22 +149,22 @@ public final class BackupListener implements AutoCloseable {
     if (!problem.isEmpty()) {
       all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.with(problem));
     }
-    long ids = counters.notSent().getOrDefault("id-over-255", 0L);
-    if (ids > 0 && !links.isEmpty()) {
+    long ids = counters.notSentByReason().getOrDefault("id-over-255", 0L);
+    if (ids > 0 && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_IDS.with(
               ids
                   + " changes were not sent to legacy backups, because the legacy protocol cannot"
                   + " carry a listener, service or backend ID over 255."));
     }
-    if (links.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
+    if (connections.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.with(
-              counters.notSent().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
+              counters.notSentByReason().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.wereMultipleServicesSent() && !links.isEmpty()) {
+    if (counters.wereMultipleServicesSent() && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.with(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
@@ -200,12 +200,12 @@ public final class BackupListener implements AutoCloseable {
       problem = "";
       ServerSocket taken = opened;
       Threads.startDaemon("old-backups-accept", () -> accept(taken));
-      log.info("Listening for legacy backups on {}.", name());
+      log.info("Listening for legacy backups on {}.", listenAddressText());
     } catch (IOException e) {
       closeQuietly(opened);
       String text =
           "Cannot listen for legacy backups on "
-              + name()
+              + listenAddressText()
               + " (retrying automatically): "
               + e.getMessage();
       if (!text.equals(problem)) {
@@ -215,7 +215,7 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  private String name() {
+  private String listenAddressText() {
     return config.listen().getHostString() + ":" + config.listen().getPort();
   }
 
@@ -226,7 +226,7 @@ public final class BackupListener implements AutoCloseable {
         InetAddress remoteAddress = socket.getInetAddress();
         if (config.allow().stream().noneMatch(range -> range.contains(remoteAddress))) {
           refuse(socket, "stranger");
-        } else if (links.size() >= BackupListenerConfig.MAX_BACKUPS) {
+        } else if (connections.size() >= BackupListenerConfig.MAX_BACKUPS) {
           refuse(socket, "too-many");
         } else {
           startConnection(socket, from);
@@ -256,22 +256,22 @@ public final class BackupListener implements AutoCloseable {
     socket.setTcpNoDelay(true);
     socket.setKeepAlive(true);
     socket.setSendBufferSize(SEND_BUFFER_BYTES);
-    LegacyBackupConnection link =
+    LegacyBackupConnection connection =
         new LegacyBackupConnection(
             socket, table, stamps, localRecords, counters, config.maxWaiting());
-    links.add(link);
+    connections.add(connection);
     if (from.isClosed()) {
       // The thread that closed the server socket may have closed all connections before this one
       // was added.
-      link.close();
+      connection.close();
       return;
     }
     // Subscribe before the full dump starts, so that no change is missed between the dump and the
     // stream of changes.
-    changes.onApplied(link);
-    log.info("The legacy backup {} has connected.", link.name());
-    Threads.startDaemon("old-backup-hear", link::receiveLoop);
-    Threads.startDaemon("old-backup-tell", link::sendLoop);
+    changes.onApplied(connection);
+    log.info("The legacy backup {} has connected.", connection.name());
+    Threads.startDaemon("old-backup-hear", connection::receiveLoop);
+    Threads.startDaemon("old-backup-tell", connection::sendLoop);
   }
 
   private void refuse(Socket socket, String why) throws IOException {
@@ -286,19 +286,20 @@ public final class BackupListener implements AutoCloseable {
   }
 
   private void removeFailedConnections() {
-    for (LegacyBackupConnection link : links) {
-      String why = link.isClosed() ? null : link.disconnectReason(config.patience().toNanos());
+    for (LegacyBackupConnection connection : connections) {
+      String why =
+          connection.isClosed() ? null : connection.disconnectReason(config.patience().toNanos());
       if (why != null) {
         counters.countDisconnect(why);
         log.warn(
             "Disconnected the legacy backup {} (reason: {}). It must reconnect to get a full dump.",
-            link.name(),
+            connection.name(),
             why);
-        link.close();
+        connection.close();
       }
-      if (link.isClosed()) {
-        changes.noMore(link);
-        links.remove(link);
+      if (connection.isClosed()) {
+        changes.noMore(connection);
+        connections.remove(connection);
       }
     }
   }
@@ -307,8 +308,8 @@ public final class BackupListener implements AutoCloseable {
     log.info("Stopped serving legacy backups, because {}.", why);
     closeQuietly(server);
     server = null;
-    for (LegacyBackupConnection link : links) {
-      link.close();
+    for (LegacyBackupConnection connection : connections) {
+      connection.close();
     }
   }
 

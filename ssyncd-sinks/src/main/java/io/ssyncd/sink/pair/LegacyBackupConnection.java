@@ -160,7 +160,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         }
       }
     } catch (SocketTimeoutException e) {
-      drop("no-hello");
+      recordDisconnectReason("no-hello");
     } catch (IOException e) {
       if (!closed.get()) {
         log.info(
@@ -177,7 +177,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     if (frame instanceof PairFrame.SyncRequest) {
       fullDumpRequested = true;
     } else {
-      drop("no-backup");
+      recordDisconnectReason("no-backup");
       close();
     }
   }
@@ -218,7 +218,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           "Unexpected error while sending to the legacy backup {}. Closing its connection.",
           name(),
           e);
-      drop("bug");
+      recordDisconnectReason("bug");
     } finally {
       close();
     }
@@ -263,7 +263,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
   }
 
-  private void drop(String why) {
+  private void recordDisconnectReason(String why) {
     if (disconnectReason == null) {
       disconnectReason = why;
       counters.countDisconnect(why);

@@ -28,7 +28,7 @@ final class LegacyBackupCounters {
     multipleServicesSent = true;
   }
 
-  long frames() {
+  long frameCount() {
     return frames.get();
   }
 
@@ -36,15 +36,15 @@ final class LegacyBackupCounters {
     return multipleServicesSent;
   }
 
-  SortedMap<String, Long> notSent() {
-    return values(notSent);
+  SortedMap<String, Long> notSentByReason() {
+    return snapshotOf(notSent);
   }
 
-  SortedMap<String, Long> dropped() {
-    return values(dropped);
+  SortedMap<String, Long> disconnectsByReason() {
+    return snapshotOf(dropped);
   }
 
-  private static SortedMap<String, Long> values(ConcurrentSkipListMap<String, AtomicLong> of) {
+  private static SortedMap<String, Long> snapshotOf(ConcurrentSkipListMap<String, AtomicLong> of) {
     SortedMap<String, Long> values = new TreeMap<>();
     of.forEach((reason, count) -> values.put(reason, count.get()));
     return values;

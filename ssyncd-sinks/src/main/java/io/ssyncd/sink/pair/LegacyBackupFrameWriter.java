@@ -32,7 +32,7 @@ final class LegacyBackupFrameWriter {
 
   private final OutputStream out;
   private final Stamps stamps;
-  private final LegacySessionIndexMapper positions;
+  private final LegacySessionIndexMapper indexMapper;
   private final LegacyBackupCounters counters;
   private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
 
@@ -47,11 +47,11 @@ final class LegacyBackupFrameWriter {
   LegacyBackupFrameWriter(
       OutputStream out,
       Stamps stamps,
-      LegacySessionIndexMapper positions,
+      LegacySessionIndexMapper indexMapper,
       LegacyBackupCounters counters) {
     this.out = out;
     this.stamps = stamps;
-    this.positions = positions;
+    this.indexMapper = indexMapper;
     this.counters = counters;
   }
 
@@ -64,17 +64,17 @@ final class LegacyBackupFrameWriter {
   }
 
   private void put(HttpSession replicated) throws IOException {
-    HttpSession session = positions.toLocalIndexes(replicated);
+    HttpSession session = indexMapper.toLocalIndexes(replicated);
     if (session == null) {
       counters.countNotSent(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = positions.findUnderOtherKey(replicated.key());
+    HttpSession other = indexMapper.findUnderOtherKey(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
     if (newer || !checkEncodable(PairEncoder.refusal(session))) {
       return;
     }
-    noteService(session.key());
+    detectMultipleServices(session.key());
     sentScopes.add(session.key().scope());
     PairEncoder.session(session, bufferWithSpace());
     counters.countFrame();
@@ -84,7 +84,7 @@ final class LegacyBackupFrameWriter {
    * Detects a second service on one listener. A legacy backup drops all other services of a
    * listener when a new one appears.
    */
-  private void noteService(HttpKey key) {
+  private void detectMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
       counters.markMultipleServices();
@@ -127,12 +127,12 @@ final class LegacyBackupFrameWriter {
   }
 
   private void sendDelete(HttpKey replicated) throws IOException {
-    HttpKey key = positions.toLocalIndexes(replicated);
+    HttpKey key = indexMapper.toLocalIndexes(replicated);
     if (key == null) {
       counters.countNotSent(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = positions.findUnderOtherKey(replicated);
+    HttpSession other = indexMapper.findUnderOtherKey(replicated);
     if (other != null) {
       // The client's session still exists under its other key form (service label or index), so
       // send that session instead of a deletion.

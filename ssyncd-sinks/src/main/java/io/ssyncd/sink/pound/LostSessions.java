@@ -35,7 +35,7 @@ final class LostSessions {
    * Resets the count of lost sessions. Call this method just before a write to Pound drains the
    * queue of changed sessions.
    */
-  void writeStarting(WriteOrder order) {
+  void onWriteStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;
     count.set(0);
   }
@@ -59,7 +59,7 @@ final class LostSessions {
   }
 
   /** Returns whether this standby's Pound has lost enough sessions to delay a failover. */
-  boolean wouldDelayTakeover() {
+  boolean wouldDelayFailover() {
     return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }
 }

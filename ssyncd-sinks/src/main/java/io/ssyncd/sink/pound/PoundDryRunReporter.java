@@ -30,7 +30,7 @@ record PoundDryRunReporter(
    * Reports the sessions that would be written. If {@code extra} is set, also reports some sessions
    * that exist only in Pound.
    */
-  void describe(PoundWritePlan plan, boolean extra, ScopeReport.Tally tally) {
+  void reportPlannedActions(PoundWritePlan plan, boolean extra, ScopeReport.Tally tally) {
     for (HttpSession session : plan.toWrite()) {
       tally.planned(
           "write",
@@ -58,15 +58,15 @@ record PoundDryRunReporter(
   }
 
   private String describePoundState(HttpSession wanted) {
-    HttpSession there = mirror.get(wanted.key(), before);
-    if (there == null) {
+    HttpSession inPound = mirror.get(wanted.key(), before);
+    if (inPound == null) {
       return "the session is missing from Pound";
     }
-    long older = (wanted.lastAccessMs() - there.lastAccessMs()) / 1000;
+    long older = (wanted.lastAccessMs() - inPound.lastAccessMs()) / 1000;
     return "Pound has the session on backend "
-        + there.backend()
+        + inPound.backend()
         + " at "
-        + there.address().latin1()
+        + inPound.address().latin1()
         + (older > 0 ? ", last used " + older + " s earlier" : "");
   }
 

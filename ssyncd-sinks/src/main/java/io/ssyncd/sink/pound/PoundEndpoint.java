@@ -326,8 +326,8 @@ public final class PoundEndpoint implements Endpoint {
   public Optional<Readiness> readiness(TableView table) {
     Readiness polled =
         liveness
-            .get(table)
-            .worseOf(unmappableScan.get(table))
+            .latestResult(table)
+            .worseOf(unmappableScan.latestResult(table))
             .worseOf(unmappableSessions.readiness());
     return Optional.of(polled.worseOf(monitor.connectionState()));
   }
@@ -338,12 +338,12 @@ public final class PoundEndpoint implements Endpoint {
    * depends on the current Raft role.
    */
   private Readiness scanUnmappableSessions(TableView table) {
-    unmappableSessions.check(table);
+    unmappableSessions.scanIfNeeded(table);
     return Readiness.READY;
   }
 
   private Readiness checkLiveness(TableView table) {
-    return monitor.check().worseOf(checkConfigurationIsKnown(table));
+    return monitor.checkReadiness().worseOf(checkConfigurationIsKnown(table));
   }
 
   /**
@@ -363,7 +363,7 @@ public final class PoundEndpoint implements Endpoint {
 
   @Override
   public void learnLeadersConfiguration(Optional<String> digest) {
-    unmappableSessions.learnLeadersDigest(digest);
+    unmappableSessions.setLeaderConfigDigest(digest);
   }
 
   @Override

@@ -52,8 +52,8 @@ final class PoundSessionView {
 
   /** Returns whether the dump contains the session as it was written, or in a newer state. */
   static boolean isConfirmedByDump(HttpSession written, Mirror mirror, Dump after) {
-    HttpSession there = mirror.get(written.key(), after);
-    return there != null && PoundWritePlan.isUpToDate(there, written);
+    HttpSession inPound = mirror.get(written.key(), after);
+    return inPound != null && PoundWritePlan.isUpToDate(inPound, written);
   }
 
   /** Returns the session that Pound holds for the key, or null if it holds none. */

@@ -79,7 +79,7 @@ public final class PoundSink implements SessionSink {
   private final Optional<MaintenanceLink> maintenance;
   private final DirtySessionKeys changed;
   private final LostSessions lost;
-  private final PoundSessionView held;
+  private final PoundSessionView poundSessions;
   private final SessionWriter writer;
   private final PromotionReadBack promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
@@ -90,7 +90,7 @@ public final class PoundSink implements SessionSink {
    * The number of sessions that Pound had but the replicated state lacked at the last full
    * comparison.
    */
-  private long extra;
+  private long extraSessionCount;
 
   /**
    * Creates a sink that writes through the given connection.
@@ -115,9 +115,9 @@ public final class PoundSink implements SessionSink {
     this.scope = Scope.farm(link.config().farm());
     this.changed = new DirtySessionKeys(link.config().farm());
     this.lost = new LostSessions(link, changed);
-    this.held = new PoundSessionView(link.mirror(), link.sent(), link.time());
+    this.poundSessions = new PoundSessionView(link.mirror(), link.sent(), link.time());
     this.promotionReadBack = new PromotionReadBack(link, feed, this::applyDump);
-    this.writer = new SessionWriter(feed, held, link.time());
+    this.writer = new SessionWriter(feed, poundSessions, link.time());
     this.catchUp = new CatchUpDumpScheduler(link, writeLock);
     link.whenGone(lost::add);
   }
@@ -127,7 +127,7 @@ public final class PoundSink implements SessionSink {
    * lacks for the next write.
    */
   private void applyDump(Dump dump) {
-    held.updateFromDump(dump).forEach(lost::add);
+    poundSessions.updateFromDump(dump).forEach(lost::add);
   }
 
   @Override
@@ -179,9 +179,9 @@ public final class PoundSink implements SessionSink {
       FarmFile.Description description = link.farm().describing(pound.peer());
       applyDump(getOrRequestDump(pound, order));
       List<HttpSession> wanted =
-          PoundWritePlan.of(
+          PoundWritePlan.compute(
                   records,
-                  held,
+                  poundSessions,
                   link.farm().readBy(pound.peer()),
                   description,
                   link.config().clock().clusterMillis(),
@@ -204,7 +204,7 @@ public final class PoundSink implements SessionSink {
   }
 
   private void endWrite() {
-    writer.writeEnded();
+    writer.resetProgress();
     writeLock.unlock();
   }
 
@@ -226,19 +226,19 @@ public final class PoundSink implements SessionSink {
     PoundFarm farm = link.farm().readBy(pound.peer());
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     if (order.dryRun()) {
-      plan(order, null, farm, description, tally, before);
+      planWrite(order, null, farm, description, tally, before);
     } else {
       // Compare all sessions if an operator requested the write, or if this Pound process has never
       // been written to.
-      long clockErrorMs = link.time().errorMs();
+      long clockErrorMs = link.time().clockOffsetMs();
       boolean afterClockStep = link.time().needsRewrite();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
-      lost.writeStarting(order);
+      lost.onWriteStarting(order);
       Set<HttpKey> taken = changed.drain();
       boolean done = false;
       try {
         PoundWritePlan plan =
-            plan(order, incremental ? taken : null, farm, description, tally, before);
+            planWrite(order, incremental ? taken : null, farm, description, tally, before);
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
@@ -267,7 +267,7 @@ public final class PoundSink implements SessionSink {
    *
    * @param only the keys to compare, or null to compare all sessions
    */
-  private PoundWritePlan plan(
+  private PoundWritePlan planWrite(
       WriteOrder order,
       @Nullable Set<HttpKey> only,
       @Nullable PoundFarm farm,
@@ -284,9 +284,9 @@ public final class PoundSink implements SessionSink {
             ? MAX_STANDBY_SYNC_REFRESHES
             : order.promotion() ? MAX_PROMOTION_REFRESHES : Integer.MAX_VALUE;
     PoundWritePlan plan =
-        PoundWritePlan.of(
+        PoundWritePlan.compute(
             records,
-            held,
+            poundSessions,
             farm,
             description,
             now,
@@ -294,16 +294,16 @@ public final class PoundSink implements SessionSink {
             order.dryRun() ? key -> {} : changed::add,
             tally);
     if (only == null) {
-      extra = Math.max(0, held.size() - plan.presentCount());
+      extraSessionCount = Math.max(0, poundSessions.size() - plan.presentCount());
     } else {
       int all = order.table().counts().getOrDefault(scope, 0);
       tally.unchanged(Math.max(0, all - records.size()));
     }
-    reportExtraSessions(extra, tally);
+    reportExtraSessions(extraSessionCount, tally);
     if (order.dryRun()) {
       tally.applied(plan.toWrite().size());
       new PoundDryRunReporter(records, farm, link.mirror(), before)
-          .describe(plan, extra > 0, tally);
+          .reportPlannedActions(plan, extraSessionCount > 0, tally);
       PoundDryRunReporter.describeEffectOfRestart(link.farm().pending(), records, now, tally);
     }
     return plan;
@@ -334,7 +334,7 @@ public final class PoundSink implements SessionSink {
         pound.nothingMissed();
       }
     } else if (!wanted.isEmpty()) {
-      readBack(pound, wanted, config, order.routine(), tally);
+      verifyWrittenSessions(pound, wanted, config, order.routine(), tally);
     }
   }
 
@@ -435,7 +435,7 @@ public final class PoundSink implements SessionSink {
    * Verifies written sessions. A dump is requested even if poundctl is available, because only a
    * dump shows what clients changed while Pound's events were suppressed by the write.
    */
-  private void readBack(
+  private void verifyWrittenSessions(
       PoundConnection pound,
       List<HttpSession> sessions,
       @Nullable FarmConfig config,
@@ -456,10 +456,10 @@ public final class PoundSink implements SessionSink {
     // sync.
     PoundWriteVerifier.PoundctlListing listing =
         tool.isEmpty() || routine ? null : tool.get().listSessions(sessions, tally);
-    PoundWriteVerifier back =
+    PoundWriteVerifier verifier =
         new PoundWriteVerifier(
             link.mirror(), after, listing, config, link.config().clock().clusterMillis());
-    sessions.forEach(session -> back.verify(session, tally));
+    sessions.forEach(session -> verifier.verify(session, tally));
   }
 
   /** Checks whether poundctl can currently be run, and updates the warning. */
@@ -478,7 +478,7 @@ public final class PoundSink implements SessionSink {
    */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() || lost.wouldDelayTakeover() ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.wouldDelayFailover() ? Set.of(scope) : Set.of();
   }
 
   @Override

@@ -33,16 +33,16 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * Builds a plan by comparing replicated sessions with Pound's.
    *
    * @param records all of the farm's replicated sessions, or only those that may have changed
-   * @param held Pound's current sessions
+   * @param poundSessions Pound's current sessions
    * @param farm the configuration that Pound loaded, or null if it is unknown
    * @param description explains why the configuration is unknown
    * @param refreshes the maximum number of {@linkplain #isMinorRefresh minor refreshes} to write
    * @param refused receives the keys of sessions that cannot be written yet
    * @param tally counts the unchanged and refused sessions
    */
-  static PoundWritePlan of(
+  static PoundWritePlan compute(
       Iterable<SessionRecord> records,
-      PoundSessionView held,
+      PoundSessionView poundSessions,
       @Nullable PoundFarm farm,
       FarmFile.Description description,
       long nowMs,
@@ -56,7 +56,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
       HttpKey key = farm == null ? session.key() : farm.positions(session.key());
-      HttpSession inPound = key == null ? null : held.get(key);
+      HttpSession inPound = key == null ? null : poundSessions.get(key);
       PoundFarm.Place place =
           farm == null ? new PoundFarm.Place(null, description.reason()) : farm.place(session);
       if (inPound != null) {
@@ -163,11 +163,11 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
 
   private static boolean isUpToDate(
       HttpSession inPound, HttpSession session, @Nullable HttpSession local) {
-    long ahead = seconds(inPound) - seconds(session);
+    long ahead = lastAccessSeconds(inPound) - lastAccessSeconds(session);
     return ahead > 0 || (ahead == 0 && local != null && inPound.backend() == local.backend());
   }
 
-  private static long seconds(HttpSession session) {
+  private static long lastAccessSeconds(HttpSession session) {
     return Math.floorDiv(session.lastAccessMs(), 1000L);
   }
 }

@@ -22,17 +22,17 @@ import java.util.concurrent.TimeUnit;
  */
 final class SessionWriter {
   private final Feed feed;
-  private final PoundSessionView held;
+  private final PoundSessionView poundSessions;
   private final PoundTime time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
   private final List<HttpSession> chunk = new ArrayList<>();
   private int sent;
   private volatile int remaining = -1;
 
-  SessionWriter(Feed feed, PoundSessionView held, PoundTime time) {
+  SessionWriter(Feed feed, PoundSessionView poundSessions, PoundTime time) {
     this.time = time;
     this.feed = feed;
-    this.held = held;
+    this.poundSessions = poundSessions;
   }
 
   /**
@@ -48,7 +48,7 @@ final class SessionWriter {
    * Marks that no write is in progress. Call this method after the write has been verified, so that
    * {@link #remainingSessions} reports zero during the verification.
    */
-  void writeEnded() {
+  void resetProgress() {
     remaining = -1;
   }
 
@@ -65,7 +65,7 @@ final class SessionWriter {
         if (buffer.position() + FrameEncoder.MAX_FRAME > maxChunkBytes && buffer.position() > 0) {
           flush(pound, order, sessions.size());
         }
-        FrameEncoder.write(time.toPound(session), buffer);
+        FrameEncoder.write(time.toPoundTime(session), buffer);
         chunk.add(session);
       }
       flush(pound, order, sessions.size());
@@ -85,7 +85,7 @@ final class SessionWriter {
     }
     long began = System.nanoTime();
     boolean done = false;
-    held.markSent(chunk);
+    poundSessions.markSent(chunk);
     try {
       pound.send(buffer.flip());
       done = true;
@@ -93,7 +93,7 @@ final class SessionWriter {
       throw new IOException(progress + ": " + e.getMessage(), e);
     } finally {
       if (!done) {
-        held.unmarkSent(chunk);
+        poundSessions.unmarkSent(chunk);
       }
     }
     buffer.clear();

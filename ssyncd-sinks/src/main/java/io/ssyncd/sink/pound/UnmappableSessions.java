@@ -57,7 +57,7 @@ final class UnmappableSessions {
    * The conditions under which the replicated sessions were last scanned. A change in any of them
    * triggers a new scan.
    */
-  private record Inputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
+  private record ScanInputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
 
   private final PoundLink link;
   private final Scope scope;
@@ -75,7 +75,7 @@ final class UnmappableSessions {
   private volatile Readiness asLeader = Readiness.READY;
 
   // Only the thread that runs the periodic check accesses the following fields.
-  private @Nullable Inputs scanned;
+  private @Nullable ScanInputs scanned;
   private Set<Backend> removedEverywhere = Set.of();
 
   UnmappableSessions(PoundLink link) {
@@ -95,7 +95,7 @@ final class UnmappableSessions {
    * Records the digest of the leader's pound.cfg, which is empty if this member is the leader. May
    * be called from any thread.
    */
-  void learnLeadersDigest(Optional<String> digest) {
+  void setLeaderConfigDigest(Optional<String> digest) {
     leadersDigest = digest;
   }
 
@@ -149,10 +149,10 @@ final class UnmappableSessions {
    * Determines whether the running Pound would accept the replicated sessions. Only one thread may
    * call this method.
    */
-  void check(TableView table) {
+  void scanIfNeeded(TableView table) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
-    Inputs inputs = new Inputs(farm, leaders, table.epoch());
+    ScanInputs inputs = new ScanInputs(farm, leaders, table.epoch());
     long now = System.nanoTime();
     boolean newLeader = scanned != null && scanned.epoch() != inputs.epoch();
     usedNanos
@@ -161,11 +161,13 @@ final class UnmappableSessions {
             used -> newLeader || leaders.isEmpty() || now - used > BACKEND_IN_USE_PERIOD.toNanos());
     if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
       scanned = inputs;
-      report(farm == null ? Map.of() : scan(table, farm, leaders));
+      updateWarningAndReadiness(
+          farm == null ? Map.of() : countRefusedSessions(table, farm, leaders));
     }
   }
 
-  private Map<Reason, Long> scan(TableView table, PoundFarm farm, Optional<String> leaders) {
+  private Map<Reason, Long> countRefusedSessions(
+      TableView table, PoundFarm farm, Optional<String> leaders) {
     boolean differs = leaders.isPresent() && !leaders.get().equals(farm.config().digest());
     long nowMs = link.config().clock().clusterMillis();
     Map<Reason, Long> refused = new EnumMap<>(Reason.class);
@@ -195,14 +197,14 @@ final class UnmappableSessions {
     return refused;
   }
 
-  private void report(Map<Reason, Long> refused) {
+  private void updateWarningAndReadiness(Map<Reason, Long> refused) {
     // Set the warning first, so that a thread that sees the new readiness also sees the matching
     // warning.
     warning =
         refused.entrySet().stream()
             .filter(each -> each.getKey().isFaultOfHost())
             .max(Map.Entry.comparingByValue())
-            .map(each -> warning(each.getKey(), each.getValue()))
+            .map(each -> buildWarning(each.getKey(), each.getValue()))
             .orElse(null);
     asFollower = readinessForFirstReason(refused.keySet().stream());
     asLeader = readinessForFirstReason(refused.keySet().stream().filter(Reason::isFaultOfHost));
@@ -215,7 +217,7 @@ final class UnmappableSessions {
         .orElse(Readiness.READY);
   }
 
-  private Warning warning(Reason reason, long count) {
+  private Warning buildWarning(Reason reason, long count) {
     WarningCatalogue code =
         reason == Reason.RENAMED_SERVICE
             ? WarningCatalogue.RENAMED_SERVICE

@@ -26,7 +26,7 @@ public final class IpForwardingSettings {
    * Returns whether the rules send packets of the given IP version to other hosts while forwarding
    * is disabled.
    */
-  public boolean blocks(TableRules rules, Family family) throws IOException {
+  public boolean isNeededButDisabled(TableRules rules, Family family) throws IOException {
     return (family == Family.IPV6 ? rules.dnat6() : rules.dnat4())
         && !isEnabled(family)
         && !areLocal(rules.backends(), family);

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a failover readiness check periodically on its own thread, so that callers only read the
- * latest result and never block. The thread starts with the first call of {@link #get}.
+ * latest result and never block. The thread starts with the first call of {@link #latestResult}.
  * Thread-safe.
  *
  * <p>A new problem is reported once two consecutive checks have found one, because a firewall
@@ -30,8 +30,8 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * A longer gap between two calls of {@link #get} means that the whole process was paused. The
-   * excess does not count towards the check's timeout.
+   * A longer gap between two calls of {@link #latestResult} means that the whole process was
+   * paused. The excess does not count towards the check's timeout.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -99,7 +99,7 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /** Returns the latest result, or "catching up" before the first one. Never blocks. */
-  public synchronized Readiness get(TableView current) {
+  public synchronized Readiness latestResult(TableView current) {
     long now = System.nanoTime();
     if (table == null) {
       Threads.startDaemon("ssyncd-readiness of " + subject, this::poll);

@@ -14,12 +14,12 @@ final class RecentDryRunReporter {
    *
    * @param moment converts jiffies to wall-clock time; null if the jiffies counter is unreadable
    */
-  static void describe(
+  static void reportPlannedActions(
       RecentWritePlan plan, @Nullable JiffiesMoment moment, ScopeReport.Tally tally) {
     for (PlannedEntry planned : plan.writes()) {
       tally.planned("write", () -> planned.address() + ": " + describeKernelState(planned, moment));
     }
-    plan.stale()
+    plan.obsoleteRows()
         .forEach(
             address ->
                 tally.planned(
@@ -34,7 +34,7 @@ final class RecentDryRunReporter {
                 tally.planned(
                     "remove",
                     () -> address + ": the table is full, and newer entries need the space"));
-    plan.extras()
+    plan.extraRows()
         .forEach(
             address ->
                 tally.planned(

@@ -76,7 +76,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.get(table));
+    return Optional.of(readiness.latestResult(table));
   }
 
   @Override

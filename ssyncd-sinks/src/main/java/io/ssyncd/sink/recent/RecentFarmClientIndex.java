@@ -35,12 +35,12 @@ final class RecentFarmClientIndex {
             .ifPresent(farm -> farms.computeIfAbsent(farm, f -> new ArrayList<>()).add(scope));
       }
     }
-    RecentFarmClientIndex siblings = new RecentFarmClientIndex();
+    RecentFarmClientIndex index = new RecentFarmClientIndex();
     farms.forEach(
         (farm, scopes) -> {
-          scopes.forEach(scope -> table.records(scope).forEach(r -> siblings.add(farm, r)));
+          scopes.forEach(scope -> table.records(scope).forEach(r -> index.add(farm, r)));
         });
-    return siblings;
+    return index;
   }
 
   private void add(String farm, SessionRecord session) {

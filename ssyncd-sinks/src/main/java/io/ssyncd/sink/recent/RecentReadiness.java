@@ -149,7 +149,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     if (last != null && now - last.sinceNanos() < lagNanos) {
       return last.confirmed();
     }
-    boolean kept = last != null && table.get(last.entry().key()) != null;
+    boolean keptByLeader = last != null && table.get(last.entry().key()) != null;
     long expiredMs =
         tables.policy(name).persistence().map(tables::overUntil).orElse(Long.MIN_VALUE);
     Optional<SessionRecord> newestExcess =
@@ -162,8 +162,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
       overflows.remove(scope);
       return false;
     }
-    overflows.put(scope, new Overflow(newestExcess.get(), now, kept));
-    return kept;
+    overflows.put(scope, new Overflow(newestExcess.get(), now, keptByLeader));
+    return keptByLeader;
   }
 
   @Override

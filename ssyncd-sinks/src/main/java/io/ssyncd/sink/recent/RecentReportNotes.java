@@ -112,7 +112,8 @@ final class RecentReportNotes {
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"
               + " are written to the kernel.");
     }
-    long movedClients = plan.stale().size() - plan.expiredRowCount() - plan.deletedRowCount();
+    long movedClients =
+        plan.obsoleteRows().size() - plan.expiredRowCount() - plan.deletedRowCount();
     if (movedClients > 0) {
       tally.note(
           movedClients

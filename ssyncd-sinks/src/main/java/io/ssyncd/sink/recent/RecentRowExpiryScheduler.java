@@ -131,11 +131,11 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
 
   private synchronized void scheduleSweep(long pauseMs) {
     if (thread != null && !closed) {
-      var unused = thread.schedule(this::guardedSweep, pauseMs, TimeUnit.MILLISECONDS);
+      var unused = thread.schedule(this::sweepAndReschedule, pauseMs, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void guardedSweep() {
+  private void sweepAndReschedule() {
     long began = System.nanoTime();
     try {
       sweep();
@@ -151,8 +151,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
 
   /** Removes all rows whose entries have expired. */
   void sweep() throws InterruptedException {
-    TableView held = cluster;
-    if (held == null) {
+    TableView replicatedState = cluster;
+    if (replicatedState == null) {
       return;
     }
     long left = 0;
@@ -162,7 +162,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       if (persistence.isPresent()) {
         table.lock().lockInterruptibly();
         try {
-          sweep(table, persistence.get(), held);
+          sweep(table, persistence.get(), replicatedState);
         } catch (IOException e) {
           failure = failureWarning(table, e);
         } finally {
@@ -187,11 +187,12 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     return WarningCatalogue.REMOVAL_FAILED.with(text);
   }
 
-  private void sweep(KernelTable table, Duration persistence, TableView held) throws IOException {
+  private void sweep(KernelTable table, Duration persistence, TableView replicatedState)
+      throws IOException {
     long until = tables.overUntil(persistence);
     List<RecentAddress> due = new ArrayList<>();
     for (RecentEntry entry : table.stampedUntil(until, tables.clock().width())) {
-      if (held.get(entry.key()) instanceof RecentEntry now && now.lastSeenMs() > until) {
+      if (replicatedState.get(entry.key()) instanceof RecentEntry now && now.lastSeenMs() > until) {
         table.standsFor(now);
       } else {
         due.add(RecentAddress.of(entry.key().address()));

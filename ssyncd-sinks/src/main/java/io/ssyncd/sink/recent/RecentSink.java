@@ -42,12 +42,12 @@ import java.util.stream.Collectors;
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
-  private final RecentWriteFormatDetector probe;
+  private final RecentWriteFormatDetector formatDetector;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.RECENT);
   private final RecentWarningChecker warningChecker;
   private final RecentRowExpiryScheduler removals;
   private final EmptiedRecentTableDetector emptied;
-  private final RecentTableEraser erasure;
+  private final RecentTableEraser eraser;
   private final Runnable onClear;
 
   /** Creates a sink that writes to the given tables. */
@@ -61,11 +61,11 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   RecentSink(KernelTables tables, Runnable onClear) {
     this.onClear = onClear;
     this.tables = tables;
-    this.probe = new RecentWriteFormatDetector(tables);
+    this.formatDetector = new RecentWriteFormatDetector(tables);
     this.warningChecker = new RecentWarningChecker(tables);
     this.removals = new RecentRowExpiryScheduler(tables);
     this.emptied = new EmptiedRecentTableDetector(tables);
-    this.erasure = new RecentTableEraser(tables);
+    this.eraser = new RecentTableEraser(tables);
   }
 
   @Override
@@ -117,7 +117,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       throws IOException, InterruptedException, FencedException {
     SortedSet<String> present = listTables();
     SortedSet<String> names = tablesToWrite(order, present);
-    RecentWriteExecutor ordered = new RecentWriteExecutor(tables, order, probe, removals, warnings);
+    RecentWriteExecutor executor =
+        new RecentWriteExecutor(tables, order, formatDetector, removals, warnings);
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {
@@ -128,7 +129,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       }
       try {
         reports.add(
-            present.contains(name) ? ordered.write(name) : ordered.reportMissingTable(name));
+            present.contains(name) ? executor.write(name) : executor.reportMissingTable(name));
       } catch (ClosedByInterruptException e) {
         Thread.interrupted();
         InterruptedException interrupted =
@@ -154,7 +155,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    */
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes, Consumer<String> emptied)
       throws IOException, InterruptedException {
-    return erasure.clear(listTables(), scopes, emptied);
+    return eraser.clear(listTables(), scopes, emptied);
   }
 
   /**
@@ -166,7 +167,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    * @throws IOException if a deletion failed; thrown after all tables were tried
    */
   public int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return erasure.deleteEntries(listTables(), keys);
+    return eraser.deleteEntries(listTables(), keys);
   }
 
   /** Returns the number of written rows that are waiting to be removed on expiry. */
@@ -175,7 +176,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /** Returns the scheduler that removes expired rows, so that tests can trigger it. */
-  RecentRowExpiryScheduler removals() {
+  RecentRowExpiryScheduler rowExpiryScheduler() {
     return removals;
   }
 

@@ -101,43 +101,46 @@ final class RecentTableEraser {
       }
     }
     byTable.keySet().retainAll(present);
-    int gone = 0;
+    int deletedCount = 0;
     ScopeFailures failures = new ScopeFailures("table", "purged");
-    for (Map.Entry<String, List<RecentAddress>> its : byTable.entrySet()) {
-      gone +=
-          runLocked(its.getKey(), failures, (table, to) -> remove(table, to, its.getValue()))
+    for (Map.Entry<String, List<RecentAddress>> tableAddresses : byTable.entrySet()) {
+      deletedCount +=
+          runLocked(
+                  tableAddresses.getKey(),
+                  failures,
+                  (table, to) -> remove(table, to, tableAddresses.getValue()))
               .orElse(0);
     }
     failures.throwIfAny();
-    return gone;
+    return deletedCount;
   }
 
   private int remove(KernelTable table, TableFiles.Commands commands, List<RecentAddress> addresses)
       throws IOException {
-    int gone = 0;
+    int deletedCount = 0;
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
     StockRecentWriter stock = new StockRecentWriter(commands, TablePolicy.Hits.PRESENCE);
     for (RecentAddress address : addresses) {
       if (rows.containsKey(address)) {
         stock.remove(address);
         table.removed(address);
-        gone++;
+        deletedCount++;
       }
     }
-    log.info("Purged {} entries from the xt_recent table {}.", gone, table.name());
-    return gone;
+    log.info("Purged {} entries from the xt_recent table {}.", deletedCount, table.name());
+    return deletedCount;
   }
 
   /**
    * Runs an operation under the table's lock. Returns the number of deleted rows, or empty if the
    * table is gone or the operation failed.
    */
-  private OptionalInt runLocked(String name, ScopeFailures failures, TableOperation step)
+  private OptionalInt runLocked(String name, ScopeFailures failures, TableOperation operation)
       throws IOException, InterruptedException {
     KernelTable table = tables.table(name);
     table.lock().lockInterruptibly();
     try {
-      return OptionalInt.of(runWithRetry(table, step));
+      return OptionalInt.of(runWithRetry(table, operation));
     } catch (NoSuchFileException e) {
       log.info("The xt_recent table {} disappeared before its entries could be removed.", name);
     } catch (ClosedByInterruptException e) {
@@ -154,9 +157,9 @@ final class RecentTableEraser {
    * Runs an operation and retries it once. If a table is destroyed while its file is open, the file
    * returns EIO. Reopening it either finds no table or finds the re-created one.
    */
-  private int runWithRetry(KernelTable table, TableOperation step) throws IOException {
+  private int runWithRetry(KernelTable table, TableOperation operation) throws IOException {
     try {
-      return runOnce(table, step);
+      return runOnce(table, operation);
     } catch (NoSuchFileException | ClosedByInterruptException e) {
       throw e;
     } catch (IOException e) {
@@ -164,13 +167,13 @@ final class RecentTableEraser {
           "Cannot remove entries from the xt_recent table {}. Retrying once: {}",
           table.name(),
           e.toString());
-      return runOnce(table, step);
+      return runOnce(table, operation);
     }
   }
 
-  private int runOnce(KernelTable table, TableOperation step) throws IOException {
+  private int runOnce(KernelTable table, TableOperation operation) throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
-      return step.apply(table, commands);
+      return operation.apply(table, commands);
     }
   }
 }

@@ -61,9 +61,9 @@ final class RecentTableWrite {
    */
   void run(WriteOrder.Fence fence, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
-    plan.adopted().forEach(this::adopt);
-    plan.inPlace().forEach(table::inPlace);
-    if (plan.writes().isEmpty() && plan.stale().isEmpty()) {
+    plan.entriesFromEarlierRun().forEach(this::trackRowFromEarlierRun);
+    plan.upToDateRows().forEach(table::inPlace);
+    if (plan.writes().isEmpty() && plan.obsoleteRows().isEmpty()) {
       return;
     }
     try {
@@ -78,7 +78,7 @@ final class RecentTableWrite {
     }
   }
 
-  private void adopt(PlannedEntry planned) {
+  private void trackRowFromEarlierRun(PlannedEntry planned) {
     if (planned.existingRow() != null) {
       removals.trackWrittenRow(table, planned.existingRow(), planned.entry());
     }
@@ -103,14 +103,14 @@ final class RecentTableWrite {
       StockRecentWriter stock = new StockRecentWriter(commands, context.policy().hits());
       EntryWriter writer = selectWriter(commands, stock);
       List<PlannedEntry> writes = plan.writes();
-      for (RecentAddress address : plan.stale()) {
+      for (RecentAddress address : plan.obsoleteRows()) {
         stock.remove(address);
         table.removed(address);
       }
-      Evictor room = new Evictor(stock);
+      Evictor evictor = new Evictor(stock);
       while (done < writes.size()) {
         checkNotCancelled(fence);
-        int count = writer.prepare(writes, done, room.makeSpaceForNextBatch(writes, done));
+        int count = writer.prepare(writes, done, evictor.makeSpaceForNextBatch(writes, done));
         writer.flush(failed::put);
         done += count;
       }
@@ -144,20 +144,20 @@ final class RecentTableWrite {
     for (PlannedEntry planned : writes) {
       String refusal = failed.get(planned);
       RecentRow row = rows.get(planned.address());
-      RecentWriteVerifier.VerifiedRow left = row == null ? null : verifyRow(planned, row);
+      RecentWriteVerifier.VerifiedRow verified = row == null ? null : verifyRow(planned, row);
       if (refusal != null) {
         tally.mismatched(planned.address() + ": the kernel refused the entry: " + refusal);
       } else if (row == null) {
         tally.mismatched(
             planned.address() + ": the entry is missing from the table after the write");
-      } else if (left == null || left.row() == null) {
+      } else if (verified == null || verified.row() == null) {
         tally.mismatched(planned.address() + ": after the write, the table has " + row);
       } else {
         tally.applied(1);
-        if (left.stamps() > 0) {
-          cacheWrittenRow(planned, left.row());
+        if (verified.stamps() > 0) {
+          cacheWrittenRow(planned, verified.row());
         }
-        truncatedCount += left.stamps() < planned.entry().stamps() ? 1 : 0;
+        truncatedCount += verified.stamps() < planned.entry().stamps() ? 1 : 0;
       }
     }
     if (context.command() != RecentWriteFormat.STOCK && truncatedCount > 0) {

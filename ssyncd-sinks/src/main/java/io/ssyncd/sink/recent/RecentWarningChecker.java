@@ -29,27 +29,29 @@ final class RecentWarningChecker {
 
   /** Returns whether the cause of the given warning for the given table no longer exists. */
   boolean isResolved(String code, String table) {
-    TableView held = cluster;
-    if (held == null) {
+    TableView replicatedState = cluster;
+    if (replicatedState == null) {
       return false;
     }
     return switch (WarningCatalogue.find(code).orElseThrow()) {
       case TABLE_MISSING ->
-          count(held, table) == 0 || tableExists(table) || tables.isElsewhere(table);
-      case TABLE_LIMIT -> count(held, table) <= tables.module().room();
-      case XT_RECENT_MISSING -> areAllTablesStoredElsewhere(held) || canListTables();
-      default -> held.count(Kind.RECENT) == 0;
+          countEntries(replicatedState, table) == 0
+              || tableExists(table)
+              || tables.isElsewhere(table);
+      case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
+      case XT_RECENT_MISSING -> areAllTablesStoredElsewhere(replicatedState) || canListTables();
+      default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }
 
   /** Returns whether all problems in a write report have since been resolved. */
   boolean isResolved(ScopeReport report) {
-    TableView held = cluster;
-    if (held == null || report.complete()) {
-      return held != null;
+    TableView replicatedState = cluster;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
     }
     String table = report.scope().name();
-    if (count(held, table) == 0) {
+    if (countEntries(replicatedState, table) == 0) {
       return true;
     }
     long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
@@ -57,21 +59,21 @@ final class RecentWarningChecker {
     return report.mismatched() == 0
         && report.refused() == missing + full
         && (missing == 0 || tableExists(table) || tables.isElsewhere(table))
-        && (full == 0 || count(held, table) <= tables.module().room());
+        && (full == 0 || countEntries(replicatedState, table) <= tables.module().room());
   }
 
   /**
    * Returns whether this host needs no xt_recent table, because it stores all replicated entries
    * elsewhere, such as in nftables maps.
    */
-  private boolean areAllTablesStoredElsewhere(TableView held) {
-    return held.counts().keySet().stream()
+  private boolean areAllTablesStoredElsewhere(TableView replicatedState) {
+    return replicatedState.counts().keySet().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .allMatch(scope -> tables.isElsewhere(scope.name()));
   }
 
-  private static int count(TableView held, String table) {
-    return held.counts().getOrDefault(Scope.table(table), 0);
+  private static int countEntries(TableView replicatedState, String table) {
+    return replicatedState.counts().getOrDefault(Scope.table(table), 0);
   }
 
   private boolean tableExists(String table) {

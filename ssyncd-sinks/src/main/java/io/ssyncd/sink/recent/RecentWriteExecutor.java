@@ -35,10 +35,10 @@ final class RecentWriteExecutor {
 
   private final KernelTables tables;
   private final WriteOrder order;
-  private final RecentWriteFormatDetector probe;
+  private final RecentWriteFormatDetector formatDetector;
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
-  private final RecentFarmClientIndex siblings;
+  private final RecentFarmClientIndex farmClients;
   private final XtRecentModule module;
 
   /**
@@ -50,15 +50,15 @@ final class RecentWriteExecutor {
   RecentWriteExecutor(
       KernelTables tables,
       WriteOrder order,
-      RecentWriteFormatDetector probe,
+      RecentWriteFormatDetector formatDetector,
       RecentRowExpiryScheduler removals,
       ScopeWarnings warnings) {
     this.tables = tables;
     this.order = order;
-    this.probe = probe;
+    this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
-    this.siblings = RecentFarmClientIndex.of(order.table());
+    this.farmClients = RecentFarmClientIndex.of(order.table());
     this.module = tables.module();
   }
 
@@ -127,7 +127,7 @@ final class RecentWriteExecutor {
     boolean authoritative = checkAuthoritative(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
-    List<RecentEntry> entries = entries(order.table().records(Scope.table(table.name())));
+    List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
@@ -143,22 +143,22 @@ final class RecentWriteExecutor {
       }
     }
     RecentWriteFormat command =
-        probe.detectFormat(table, module, entries, rows, moment, order.dryRun());
+        formatDetector.detectFormat(table, module, entries, rows, moment, order.dryRun());
     RecentWritePlan.PlanContext context =
         new RecentWritePlan.PlanContext(
             command,
             tables.policy(table.name()),
-            siblings::hasNewerEntryInOtherTable,
+            farmClients::hasNewerEntryInOtherTable,
             row -> table.isOwn(row, tables.clock().width()),
             row -> table.isUntouched(row, tables.clock().width()),
             address -> table.known(address) != null,
             authoritative,
             address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
-            address -> siblings.lastSeenInOtherTableMs(table.name(), address.toBytes()),
+            address -> farmClients.lastSeenInOtherTableMs(table.name(), address.toBytes()),
             moment,
             module.room(),
             tables.nowMs());
-    RecentWritePlan plan = RecentWritePlan.of(entries, rows, context);
+    RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
     notes
         .checkModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
@@ -166,7 +166,7 @@ final class RecentWriteExecutor {
     addPlanCounts(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.writes().size());
-      RecentDryRunReporter.describe(plan, context.moment(), tally);
+      RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
       new RecentTableWrite(tables, table, plan, context, removals).run(order.fence(), tally);
       markAuthoritativeIfLeader(table);
@@ -200,12 +200,12 @@ final class RecentWriteExecutor {
   private static void addPlanCounts(
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
-        .unchanged(plan.unchanged())
-        .removed(plan.removed() + plan.stale().size())
-        .extra(plan.extras().size())
+        .unchanged(plan.unchangedCount())
+        .removed(plan.evictedExtraRowCount() + plan.obsoleteRows().size())
+        .extra(plan.extraRows().size())
         .refused(
             Reason.EXPIRED,
-            plan.expired(),
+            plan.expiredEntryCount(),
             "the entries are older than the persistence time (recent.policies) of the table "
                 + table)
         .refused(
@@ -232,12 +232,12 @@ final class RecentWriteExecutor {
       log.info(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.quote(report.examples().stream().findFirst().orElse("")));
+          Redaction.markPrivate(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }
 
-  private static List<RecentEntry> entries(List<SessionRecord> records) {
+  private static List<RecentEntry> toRecentEntries(List<SessionRecord> records) {
     List<RecentEntry> entries = new ArrayList<>(records.size());
     for (SessionRecord session : records) {
       if (session instanceof RecentEntry entry) {

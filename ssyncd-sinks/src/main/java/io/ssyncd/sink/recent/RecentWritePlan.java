@@ -58,7 +58,7 @@ final class RecentWritePlan {
    * backend. A stock kernel would keep matching such rows, because it recorded the time of the
    * write.
    */
-  List<RecentAddress> stale() {
+  List<RecentAddress> obsoleteRows() {
     return stale;
   }
 
@@ -66,12 +66,12 @@ final class RecentWritePlan {
    * Returns the up-to-date entries whose kernel rows were written by an earlier run of this daemon
    * and are not cached yet.
    */
-  List<PlannedEntry> adopted() {
+  List<PlannedEntry> entriesFromEarlierRun() {
     return adopted;
   }
 
   /** Returns the kernel rows that are already up to date and need no write. */
-  List<RecentRow> inPlace() {
+  List<RecentRow> upToDateRows() {
     return inPlace;
   }
 
@@ -89,12 +89,12 @@ final class RecentWritePlan {
   }
 
   /** Returns the number of entries whose kernel row is already up to date or newer. */
-  long unchanged() {
+  long unchangedCount() {
     return unchanged;
   }
 
   /** Returns the number of entries that are not written because they have expired. */
-  long expired() {
+  long expiredEntryCount() {
     return expired;
   }
 
@@ -122,12 +122,12 @@ final class RecentWritePlan {
   /**
    * Returns the number of rows that are not in the replicated state and are evicted to make space.
    */
-  long removed() {
+  long evictedExtraRowCount() {
     return removed;
   }
 
   /** Returns the rows that are not in the replicated state but are kept. */
-  List<RecentAddress> extras() {
+  List<RecentAddress> extraRows() {
     return extras;
   }
 
@@ -205,7 +205,7 @@ final class RecentWritePlan {
   }
 
   /** Builds a plan by comparing the replicated {@code entries} with the kernel's {@code rows}. */
-  static RecentWritePlan of(
+  static RecentWritePlan compute(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
     RecentWritePlan plan = new RecentWritePlan();
     Map<RecentAddress, RecentRow> unknown = new HashMap<>(rows);
@@ -339,39 +339,39 @@ final class RecentWritePlan {
     candidates.sort(Comparator.comparingLong(Candidate::seenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
-      Candidate place = candidates.get(i);
+      Candidate candidate = candidates.get(i);
       if (i < excess) {
-        evictOrRefuse(place);
+        evictOrRefuse(candidate);
       } else {
-        admit(place, context);
+        keepCandidate(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void evictOrRefuse(Candidate place) {
-    if (place.status() == RowStatus.EXTRA) {
+  private void evictOrRefuse(Candidate candidate) {
+    if (candidate.status() == RowStatus.EXTRA) {
       removed++;
-    } else if (place.status() != RowStatus.SKIPPED) {
+    } else if (candidate.status() != RowStatus.SKIPPED) {
       noSpaceCount++;
     }
-    if (place.row() != null) {
-      evictions.add(place.address());
+    if (candidate.row() != null) {
+      evictions.add(candidate.address());
     }
   }
 
-  private void admit(Candidate place, PlanContext context) {
-    RecentEntry entry = place.entry();
-    switch (place.status()) {
-      case EXTRA -> extras.add(place.address());
+  private void keepCandidate(Candidate candidate, PlanContext context) {
+    RecentEntry entry = candidate.entry();
+    switch (candidate.status()) {
+      case EXTRA -> extras.add(candidate.address());
       case IN_PLACE -> {
         unchanged++;
-        RecentRow row = place.row();
+        RecentRow row = candidate.row();
         if (entry != null
             && row != null
             && context.command() == RecentWriteFormat.STOCK
             && context.isFromEarlierRun(row)) {
-          adopted.add(new PlannedEntry(entry, place.address(), row));
+          adopted.add(new PlannedEntry(entry, candidate.address(), row));
         } else if (row != null && !context.isFromEarlierRun(row)) {
           inPlace.add(row);
         }
@@ -381,7 +381,7 @@ final class RecentWritePlan {
       }
       case MISSING, TIMESTAMP_DIFFERS -> {
         if (entry != null) {
-          writes.add(new PlannedEntry(entry, place.address(), place.row()));
+          writes.add(new PlannedEntry(entry, candidate.address(), candidate.row()));
         }
       }
     }

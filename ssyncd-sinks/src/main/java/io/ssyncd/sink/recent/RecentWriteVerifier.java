@@ -32,21 +32,26 @@ final class RecentWriteVerifier {
    */
   static VerifiedRow verifyRestored(RecentEntry entry, RecentRow row, JiffiesMoment moment) {
     long last = moment.toJiffies(entry.lastSeenMs());
-    int own = row.stamps();
-    while (own > 0 && moment.width().since(row.stamp(own - 1), last) > TOLERANCE_TICKS) {
-      own--;
+    int writtenStamps = row.stamps();
+    while (writtenStamps > 0
+        && moment.width().since(row.stamp(writtenStamps - 1), last) > TOLERANCE_TICKS) {
+      writtenStamps--;
     }
-    boolean fresh = own < row.stamps();
-    if (own > entry.stamps() || (own == 0 && !fresh) || (!fresh && row.ttl() != entry.ttl())) {
+    boolean fresh = writtenStamps < row.stamps();
+    if (writtenStamps > entry.stamps()
+        || (writtenStamps == 0 && !fresh)
+        || (!fresh && row.ttl() != entry.ttl())) {
       return new VerifiedRow(null, 0);
     }
-    for (int i = 1; i <= own; i++) {
-      if (!timestampMatches(row.stamp(own - i), entry.stampMs(entry.stamps() - i), moment)) {
+    for (int i = 1; i <= writtenStamps; i++) {
+      if (!timestampMatches(
+          row.stamp(writtenStamps - i), entry.stampMs(entry.stamps() - i), moment)) {
         return new VerifiedRow(null, 0);
       }
     }
     // If packets have since replaced all written timestamps, the row still counts as verified.
-    return new VerifiedRow(own == 0 ? row : withOldestTimestamps(row, own), own);
+    return new VerifiedRow(
+        writtenStamps == 0 ? row : withOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
   /**
@@ -68,8 +73,8 @@ final class RecentWriteVerifier {
     if (old == row.stamps()) {
       return new VerifiedRow(null, 0);
     }
-    int own = Math.min(row.stamps(), old + hits);
-    return new VerifiedRow(withOldestTimestamps(row, own), own);
+    int writtenStamps = Math.min(row.stamps(), old + hits);
+    return new VerifiedRow(withOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
   /**
@@ -88,8 +93,8 @@ final class RecentWriteVerifier {
     if (stamps == row.stamps()) {
       return row;
     }
-    long[] kept = new long[stamps];
-    Arrays.setAll(kept, row::stamp);
-    return RecentRow.of(row.address(), row.ttl(), kept);
+    long[] oldestStamps = new long[stamps];
+    Arrays.setAll(oldestStamps, row::stamp);
+    return RecentRow.of(row.address(), row.ttl(), oldestStamps);
   }
 }

@@ -28,7 +28,7 @@ final class FakeNftMaps implements NftMaps {
   /** The number of elements that each write tried to add, in call order. */
   final List<Integer> writes = new ArrayList<>();
 
-  int lists;
+  int listCount;
 
   /**
    * Selects the elements to omit from map listings. The kernel's listings can omit live elements
@@ -37,16 +37,16 @@ final class FakeNftMaps implements NftMaps {
   Predicate<Element> omitted = element -> false;
 
   /** A hook that runs at the start of each write. */
-  Runnable before = () -> {};
+  Runnable beforeWrite = () -> {};
 
   /** A hook that runs after each successful write, before the write returns. */
-  Runnable after = () -> {};
+  Runnable afterWrite = () -> {};
 
   /**
    * Delays the next successful write by this many milliseconds. The written elements expire later
    * by the same amount.
    */
-  long lateMs;
+  long nextWriteDelayMs;
 
   /**
    * Whether the error for a rejected write identifies the offending element. Older kernels do not
@@ -73,9 +73,11 @@ final class FakeNftMaps implements NftMaps {
 
   /** Removes the expired elements from the named map and returns its mutable contents. */
   Map<Bytes, Element> liveElements(String map) {
-    Map<Bytes, Element> its = elements.get(map);
-    its.values().removeIf(each -> each.endMs() != 0 && each.endMs() <= System.currentTimeMillis());
-    return its;
+    Map<Bytes, Element> mapElements = elements.get(map);
+    mapElements
+        .values()
+        .removeIf(each -> each.endMs() != 0 && each.endMs() <= System.currentTimeMillis());
+    return mapElements;
   }
 
   private Map<Bytes, Element> requireElements(MapShape map) throws NoSuchFileException {
@@ -97,20 +99,20 @@ final class FakeNftMaps implements NftMaps {
 
   @Override
   public void list(MapShape map, Consumer<Element> each) throws IOException {
-    lists++;
+    listCount++;
     List.copyOf(requireElements(map).values()).stream().filter(omitted.negate()).forEach(each);
   }
 
   @Override
   public List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException {
-    Map<Bytes, Element> there = requireElements(map);
-    return keys.stream().filter(there::containsKey).map(there::get).toList();
+    Map<Bytes, Element> present = requireElements(map);
+    return keys.stream().filter(present::containsKey).map(present::get).toList();
   }
 
   @Override
   public List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException {
-    before.run();
+    beforeWrite.run();
     writes.add(add.size());
     Map<Bytes, Element> next = new LinkedHashMap<>(requireElements(map));
     for (Bytes key : delete) {
@@ -130,12 +132,12 @@ final class FakeNftMaps implements NftMaps {
       }
       next.put(
           each.key(),
-          new Element(each.key(), each.data(), each.timeoutMs(), each.endMs() + lateMs));
+          new Element(each.key(), each.data(), each.timeoutMs(), each.endMs() + nextWriteDelayMs));
     }
     elements.put(map.name(), next);
-    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(lateMs));
-    lateMs = 0;
-    after.run();
+    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(nextWriteDelayMs));
+    nextWriteDelayMs = 0;
+    afterWrite.run();
     return List.of();
   }
 

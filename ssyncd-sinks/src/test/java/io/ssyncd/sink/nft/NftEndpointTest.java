@@ -42,8 +42,8 @@ class NftEndpointTest {
   private final TableIntake cluster = new TableIntake();
   private NetworkNamespace leader;
   private NetworkNamespace follower;
-  private NftEndpoint leading;
-  private NftEndpoint following;
+  private NftEndpoint leaderEndpoint;
+  private NftEndpoint followerEndpoint;
 
   @BeforeAll
   static void assumeRoot() {
@@ -52,16 +52,16 @@ class NftEndpointTest {
 
   @BeforeEach
   void start() throws Exception {
-    leader = balancer();
-    follower = balancer();
-    leading = endpoint(leader);
-    following = endpoint(follower);
+    leader = createBalancerNamespace();
+    follower = createBalancerNamespace();
+    leaderEndpoint = endpoint(leader);
+    followerEndpoint = endpoint(follower);
   }
 
-  private static NetworkNamespace balancer() throws Exception {
-    NetworkNamespace made = NetworkNamespace.create();
-    made.addAddress(CLIENT);
-    made.run(
+  private static NetworkNamespace createBalancerNamespace() throws Exception {
+    NetworkNamespace namespace = NetworkNamespace.create();
+    namespace.addAddress(CLIENT);
+    namespace.run(
         "nft",
         """
         table inet shop {
@@ -69,7 +69,7 @@ class NftEndpointTest {
           chain in { type filter hook input priority 0; udp dport 9 update @clients { ip saddr : 0x200 }; }
         }
         """);
-    return made;
+    return namespace;
   }
 
   private static NftEndpoint endpoint(NetworkNamespace in) {
@@ -85,9 +85,9 @@ class NftEndpointTest {
   }
 
   @AfterEach
-  void end() throws Exception {
-    leading.close();
-    following.close();
+  void tearDown() throws Exception {
+    leaderEndpoint.close();
+    followerEndpoint.close();
     leader.close();
     follower.close();
   }
@@ -104,10 +104,10 @@ class NftEndpointTest {
 
   @Test
   void replicatesElementWithRemainingTimeoutAndThenItsDeletion() throws Exception {
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     leader.sendPackets(CLIENT, 1);
     await().until(() -> replicatedCount() == 1);
-    assertThat(write(following).applied()).isEqualTo(1);
+    assertThat(write(followerEndpoint).applied()).isEqualTo(1);
     assertThat(follower.run("nft", "list map inet shop clients"))
         .containsPattern("10.9.0.1 expires 1m5.s[0-9]*ms : 0x00000200");
     NftEndpoints kind = new NftEndpoints(CONFIG, List.of());
@@ -117,10 +117,10 @@ class NftEndpointTest {
     assertThat(kind.targetOf(record).text("data")).isEqualTo("0x200");
 
     leader.run("nft", "delete element inet shop clients { 10.9.0.1 }");
-    assertThat(write(leading).applied()).as("it was taken out").isZero();
+    assertThat(write(leaderEndpoint).applied()).as("it was taken out").isZero();
     await().until(() -> replicatedCount() == 0);
-    assertThat(write(following).removed()).isEqualTo(1);
+    assertThat(write(followerEndpoint).removed()).isEqualTo(1);
     assertThat(follower.run("nft", "list map inet shop clients")).doesNotContain(CLIENT);
-    assertThat(leading.source().feed()).isEqualTo(new Feed(Kind.NFT, "*"));
+    assertThat(leaderEndpoint.source().feed()).isEqualTo(new Feed(Kind.NFT, "*"));
   }
 }

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
  * Tests how the key, backend and remaining time of an nftables record are displayed to operators.
  */
 class NftEndpointsTest {
-  private static final FieldTypes BOTH =
+  private static final FieldTypes TWO_ADDRESSES_AND_PORT =
       new FieldTypes(List.of(FieldType.IPV4_ADDR, FieldType.IPV4_ADDR, FieldType.INET_SERVICE));
   private static final Bytes KEY = Bytes.of(new byte[] {10, 0, 0, 1, 10, 0, 0, 9, 0, 80, 0, 0});
 
@@ -30,7 +30,8 @@ class NftEndpointsTest {
           List.of());
 
   private static OpaqueRecord record(FieldTypes dataType, Bytes data, long usedMs) {
-    return new NftEntry("ip s m", BOTH, KEY, dataType, data, 60_000, usedMs).toRecord();
+    return new NftEntry("ip s m", TWO_ADDRESSES_AND_PORT, KEY, dataType, data, 60_000, usedMs)
+        .toRecord();
   }
 
   @Test

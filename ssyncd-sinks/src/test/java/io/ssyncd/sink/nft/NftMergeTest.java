@@ -93,7 +93,7 @@ class NftMergeTest {
    * Returns the client's packet mark in the member's nftables map, or an empty string if the map
    * has no element for the client.
    */
-  private String mark(String member, String client) throws Exception {
+  private String packetMarkOf(String member, String client) throws Exception {
     String listing = hosts.get(member).run("nft", "list map inet shop clients");
     Matcher element = Pattern.compile(Pattern.quote(client) + " [^:]*: 0x0*(\\w)").matcher(listing);
     return element.find() ? element.group(1) : "";
@@ -103,17 +103,17 @@ class NftMergeTest {
   void mergesNewElementsFromFollowersButNotDeletions() throws Exception {
     start(true);
     hosts.get("a").sendPackets(FIRST, 1);
-    until("c has the first client", () -> mark("c", FIRST).equals("a"));
+    until("c has the first client", () -> packetMarkOf("c", FIRST).equals("a"));
     cluster.electWithoutVip("b");
     hosts.get("a").sendPackets(SECOND, 1);
-    until("the leader without the VIP has it", () -> mark("b", SECOND).equals("a"));
+    until("the leader without the VIP has it", () -> packetMarkOf("b", SECOND).equals("a"));
 
     cluster.assignVipTo("b", "c");
     hosts.get("c").run("nft", "delete element inet shop clients { " + FIRST + " }");
     hosts.get("c").sendPackets(THIRD, 1);
-    until("the ingesting leader has it", () -> mark("b", THIRD).equals("c"));
+    until("the ingesting leader has it", () -> packetMarkOf("b", THIRD).equals("c"));
     assertThat(cluster.records("b")).hasSize(3);
-    assertThat(mark("b", FIRST)).isEqualTo("a");
+    assertThat(packetMarkOf("b", FIRST)).isEqualTo("a");
   }
 
   @Test
@@ -126,8 +126,8 @@ class NftMergeTest {
     until("c has forwarded it", () -> cluster.forwardedRecordCount("c") > 0);
     hosts.get("c").sendPackets(SECOND, 1);
 
-    until("the leader has the new client", () -> mark("a", SECOND).equals("c"));
-    assertThat(mark("c", FIRST)).isEqualTo("c");
-    assertThat(mark("a", FIRST)).isEqualTo("a");
+    until("the leader has the new client", () -> packetMarkOf("a", SECOND).equals("c"));
+    assertThat(packetMarkOf("c", FIRST)).isEqualTo("c");
+    assertThat(packetMarkOf("a", FIRST)).isEqualTo("a");
   }
 }

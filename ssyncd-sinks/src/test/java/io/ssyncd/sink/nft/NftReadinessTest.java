@@ -57,7 +57,7 @@ class NftReadinessTest {
   }
 
   @AfterEach
-  void end() throws Exception {
+  void tearDown() throws Exception {
     if (host != null) {
       check.close();
       host.close();
@@ -109,25 +109,25 @@ class NftReadinessTest {
 
   @Test
   void detectsMissingRulesEvenWithoutRecords() throws Exception {
-    String[][] mishaps = {
+    String[][] faults = {
       {"flush ruleset", "is missing"},
       {"flush table inet shop", "no active rule uses the map inet shop clients4"},
       {"flush chain inet shop choose", "no active rule uses the map inet shop clients4"},
       {"flush chain inet shop translate", "the nat chain inet shop translate is empty"},
       {"add table inet shop { flags dormant; }", "no active rule"},
     };
-    for (String[] mishap : mishaps) {
+    for (String[] fault : faults) {
       assertThat(readiness()).isEqualTo(Readiness.READY);
-      host.run("nft", mishap[0]);
-      assertThat(readiness().impact()).as(mishap[0]).isEqualTo(Impact.OUTAGE);
-      assertThat(readiness().reason()).as(mishap[0]).contains(mishap[1]);
+      host.run("nft", fault[0]);
+      assertThat(readiness().impact()).as(fault[0]).isEqualTo(Impact.OUTAGE);
+      assertThat(readiness().reason()).as(fault[0]).contains(fault[1]);
       host.run("nft", "flush ruleset");
       host.run("nft", "-f", RULES);
     }
   }
 
   @Test
-  void followsVerdictMaps() throws Exception {
+  void findsRulesReachableThroughVerdictMaps() throws Exception {
     host.run(
         "nft",
         """
@@ -143,7 +143,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void needsForwardingOnlyForTheFamiliesInUse() throws Exception {
+  void requiresIpForwardingOnlyForAddressFamiliesInUse() throws Exception {
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
     assertThat(readiness().reason()).contains("net.ipv4.ip_forward");
     host.run("ip", "link", "add", "front", "type", "bridge");
@@ -216,7 +216,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void missingMapsAreDeliberateWhileTheHostStillHasTheIptablesFarm() throws Exception {
+  void treatsMissingMapsAsIntendedWhileHostStillUsesIptables() throws Exception {
     configure(Map.of(CLIENTS4, new RecentTables("_shop_0x*_sessions", 600)), "inet shop clients*");
     host.run("nft", "flush ruleset");
     host.createRecentTable("_shop_0x200_sessions", false);
@@ -245,21 +245,21 @@ class NftReadinessTest {
   void anIdleStandbyRefillsAMapThatLostElements() throws Exception {
     replicateElements(CLIENTS4, FieldType.IPV4_ADDR, 300);
     Set<Scope> map = Set.of(new Scope(Kind.NFT, CLIENTS4));
-    WriteOrder routine =
+    WriteOrder standbySyncOrder =
         new WriteOrder(cluster.table(), map, false, false, WriteOrder.Fence.NONE, true);
     try (NftEndpoint standby = new NftEndpoint(config(Map.of(), CLIENTS4), this::open)) {
-      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(300);
+      assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(300);
       // The readiness call above starts a polling thread, which inherits the test's network
       // namespace.
       host.call(() -> standby.readiness(cluster.table()));
 
       host.run("nft", "flush map " + CLIENTS4);
       await().until(() -> standby.sink().emptied().equals(map));
-      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(300);
+      assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(300);
 
       host.run("nft", "delete element " + CLIENTS4 + " { 10.9.0.77 }");
       await().until(() -> standby.sink().emptied().equals(map));
-      assertThat(standby.sink().write(routine).get(0).applied()).isEqualTo(1);
+      assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(1);
       assertThat(standby.readiness(cluster.table())).contains(Readiness.READY);
     }
   }

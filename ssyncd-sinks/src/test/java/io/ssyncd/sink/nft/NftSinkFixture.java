@@ -78,7 +78,7 @@ abstract class NftSinkFixture {
     return Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt(mark).array());
   }
 
-  NftEntry session(String address, int mark, long leftMs) throws Exception {
+  NftEntry nftEntry(String address, int mark, long remainingMs) throws Exception {
     return new NftEntry(
         CLIENTS,
         clients.key(),
@@ -86,17 +86,17 @@ abstract class NftSinkFixture {
         MARK,
         mark(mark),
         TIMEOUT_MS,
-        now + leftMs - TIMEOUT_MS);
+        now + remainingMs - TIMEOUT_MS);
   }
 
-  /** Adds an element that expires in {@code leftMs} milliseconds to the replicated state. */
-  void replicateElement(String address, int mark, long leftMs) throws Exception {
-    cluster.apply(new Mutation.Put(session(address, mark, leftMs).toRecord()));
+  /** Adds an element that expires in {@code remainingMs} milliseconds to the replicated state. */
+  void replicateElement(String address, int mark, long remainingMs) throws Exception {
+    cluster.apply(new Mutation.Put(nftEntry(address, mark, remainingMs).toRecord()));
   }
 
   /** Deletes the client's element from the replicated state. */
   void deleteReplicatedElement(String address) throws Exception {
-    cluster.apply(new Mutation.Delete(session(address, 0, 0).toRecord().key()));
+    cluster.apply(new Mutation.Delete(nftEntry(address, 0, 0).toRecord().key()));
   }
 
   /** Adds an xt_recent entry, last seen {@code agoMs} milliseconds ago, to the replicated state. */
@@ -106,13 +106,13 @@ abstract class NftSinkFixture {
   }
 
   /**
-   * Adds an element that expires in {@code leftMs} milliseconds to the simulated kernel, as a
+   * Adds an element that expires in {@code remainingMs} milliseconds to the simulated kernel, as a
    * packet would.
    */
-  Element putInKernel(String address, int mark, long leftMs) throws Exception {
-    Element made = session(address, mark, leftMs).element(clients);
-    kernel.liveElements(CLIENTS).put(made.key(), made);
-    return made;
+  Element putInKernel(String address, int mark, long remainingMs) throws Exception {
+    Element element = nftEntry(address, mark, remainingMs).element(clients);
+    kernel.liveElements(CLIENTS).put(element.key(), element);
+    return element;
   }
 
   Element kernelElement(String address) throws Exception {

@@ -79,7 +79,7 @@ class NftSinkTest extends NftSinkFixture {
   @Test
   void doesNotRestoreAnElementWhoseDeletionIsCommittedDuringTheWrite() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
-    Mutation deletion = new Mutation.Delete(session("10.0.0.1", 0, 0).toRecord().key());
+    Mutation deletion = new Mutation.Delete(nftEntry("10.0.0.1", 0, 0).toRecord().key());
     isSeen =
         key -> {
           cluster.apply(deletion);
@@ -109,9 +109,9 @@ class NftSinkTest extends NftSinkFixture {
     for (int i = 1; i <= 20; i++) {
       replicateElement("10.0.0." + i, 0x200, i * 1_000L + 60_000);
     }
-    ScopeReport foreseen = write(true, WriteOrder.Fence.NONE).get(0);
-    assertThat(foreseen.applied()).isEqualTo(10);
-    assertThat(foreseen.reasons()).containsOnly(entry(Reason.TABLE_FULL, 10L));
+    ScopeReport dryRunReport = write(true, WriteOrder.Fence.NONE).get(0);
+    assertThat(dryRunReport.applied()).isEqualTo(10);
+    assertThat(dryRunReport.reasons()).containsOnly(entry(Reason.TABLE_FULL, 10L));
 
     ScopeReport report = write();
     assertThat(report.applied()).isEqualTo(10);
@@ -130,13 +130,15 @@ class NftSinkTest extends NftSinkFixture {
     }
     putInKernel("10.0.0.1", 0x200, 20_000);
     AtomicInteger times = new AtomicInteger();
-    kernel.before =
+    kernel.beforeWrite =
         () -> {
           if (times.getAndIncrement() == 0) {
             // Clearing the map above simulates the expiry of the existing element.
             kernel.liveElements(CLIENTS).clear();
-            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x201, 120_000));
-            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.3", 0x201, 10_000));
+            kernel
+                .liveElements(CLIENTS)
+                .putAll(elementsCreatedByPacket("10.0.0.2", 0x201, 120_000));
+            kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.3", 0x201, 10_000));
           }
         };
     ScopeReport report = write();
@@ -146,10 +148,11 @@ class NftSinkTest extends NftSinkFixture {
     assertThat(kernelElement("10.0.0.3").data()).isEqualTo(MARK.swapMarks(mark(0x200)));
   }
 
-  private java.util.Map<Bytes, Element> packets(String address, int mark, long leftMs) {
+  private java.util.Map<Bytes, Element> elementsCreatedByPacket(
+      String address, int mark, long remainingMs) {
     try {
-      Element made = session(address, mark, leftMs).element(clients);
-      return java.util.Map.of(made.key(), made);
+      Element element = nftEntry(address, mark, remainingMs).element(clients);
+      return java.util.Map.of(element.key(), element);
     } catch (Exception e) {
       throw new IllegalStateException(e);
     }
@@ -159,11 +162,13 @@ class NftSinkTest extends NftSinkFixture {
   void correctsExpiryAfterSlowWriteUnlessPacketRefreshedElement() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     replicateElement("10.0.0.2", 0x200, 60_000);
-    kernel.lateMs = 200;
-    kernel.after =
+    kernel.nextWriteDelayMs = 200;
+    kernel.afterWrite =
         () -> {
           if (kernel.writes.size() == 1) {
-            kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x200, 120_000));
+            kernel
+                .liveElements(CLIENTS)
+                .putAll(elementsCreatedByPacket("10.0.0.2", 0x200, 120_000));
           }
         };
     assertThat(write().applied()).isEqualTo(2);
@@ -215,7 +220,7 @@ class NftSinkTest extends NftSinkFixture {
 
   @Test
   void refusesRecordEncodedByNewerRelease() throws Exception {
-    OpaqueRecord record = session("10.0.0.1", 0x200, 60_000).toRecord();
+    OpaqueRecord record = nftEntry("10.0.0.1", 0x200, 60_000).toRecord();
     cluster.apply(
         new Mutation.Put(new OpaqueRecord(record.key(), record.usedMs(), Bytes.of((byte) 2))));
     assertThat(write().examples())
@@ -242,8 +247,8 @@ class NftSinkTest extends NftSinkFixture {
     assertThat(
             sink.deleteElements(
                 List.of(
-                    session("10.0.0.1", 0, 0).toRecord().key(),
-                    session("10.0.0.9", 0, 0).toRecord().key())))
+                    nftEntry("10.0.0.1", 0, 0).toRecord().key(),
+                    nftEntry("10.0.0.9", 0, 0).toRecord().key())))
         .isEqualTo(1);
     assertThat(kernelElement("10.0.0.1")).isNull();
     assertThat(sink.clear(Set.of(map("inet shop others")))).isEmpty();
@@ -253,11 +258,11 @@ class NftSinkTest extends NftSinkFixture {
 
   @Test
   void clearDeletesAnElementThatSeveralListingsOmit() throws Exception {
-    kernel.liveElements(CLIENTS).putAll(packets("10.0.0.1", 0x200, 10_000));
-    kernel.liveElements(CLIENTS).putAll(packets("10.0.0.2", 0x200, 10_000));
+    kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.1", 0x200, 10_000));
+    kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.2", 0x200, 10_000));
     Bytes hidden = kernelElement("10.0.0.2").key();
-    kernel.lists = 0;
-    kernel.omitted = element -> kernel.lists <= 3 && element.key().equals(hidden);
+    kernel.listCount = 0;
+    kernel.omitted = element -> kernel.listCount <= 3 && element.key().equals(hidden);
 
     assertThat(sink.clear(Set.of())).containsExactly(entry(map(CLIENTS), 2));
     assertThat(kernel.liveElements(CLIENTS)).isEmpty();
@@ -277,14 +282,14 @@ class NftSinkTest extends NftSinkFixture {
       replicateElement("10.0.0." + i, 0x200, 60_000);
     }
     standbySyncWrite();
-    kernel.lists = 0;
+    kernel.listCount = 0;
     replicateElement("10.0.0.1", 0x201, 90_000);
     replicateElement("10.0.0.101", 0x200, 90_000);
     deleteReplicatedElement("10.0.0.2");
 
     ScopeReport report = standbySyncWrite(map(CLIENTS));
 
-    assertThat(kernel.lists).isZero();
+    assertThat(kernel.listCount).isZero();
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.removed()).isEqualTo(1);
     assertThat(report.unchanged()).isEqualTo(98);

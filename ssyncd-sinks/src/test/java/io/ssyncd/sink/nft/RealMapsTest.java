@@ -74,7 +74,7 @@ class RealMapsTest {
   }
 
   @AfterEach
-  void end() throws Exception {
+  void tearDown() throws Exception {
     kernel.close();
     host.close();
   }
@@ -87,7 +87,7 @@ class RealMapsTest {
     }
   }
 
-  private MapShape map(String name, String declaration) throws Exception {
+  private MapShape createMap(String name, String declaration) throws Exception {
     host.run("nft", "add map inet shop " + name + " { " + declaration + " }");
     return kernel.find("inet shop " + name).orElseThrow();
   }
@@ -114,9 +114,9 @@ class RealMapsTest {
   }
 
   private Map<Bytes, Element> kernelElements(MapShape map) throws Exception {
-    Map<Bytes, Element> there = new HashMap<>();
-    kernel.list(map, each -> there.put(each.key(), each));
-    return there;
+    Map<Bytes, Element> inKernel = new HashMap<>();
+    kernel.list(map, each -> inKernel.put(each.key(), each));
+    return inKernel;
   }
 
   private ScopeReport write(MapShape map, WriteOrder.Fence fence) throws Exception {
@@ -132,22 +132,23 @@ class RealMapsTest {
 
   @Test
   void preservesRemainingTimeoutOfTenThousandElements() throws Exception {
-    MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
-    List<NftEntry> held = new ArrayList<>();
+    MapShape map =
+        createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
+    List<NftEntry> replicated = new ArrayList<>();
     for (int i = 0; i < 10_000; i++) {
-      held.add(replicateElement(map, i, 0x200 + random.nextInt(2), random.nextInt(90_000)));
+      replicated.add(replicateElement(map, i, 0x200 + random.nextInt(2), random.nextInt(90_000)));
     }
     assertThat(write(map).applied()).isEqualTo(10_000);
-    Map<Bytes, Element> there = kernelElements(map);
-    long off = 0;
-    for (NftEntry each : held) {
+    Map<Bytes, Element> inKernel = kernelElements(map);
+    long maxExpiryErrorMs = 0;
+    for (NftEntry each : replicated) {
       Element wanted = each.element(map);
-      Element here = there.get(wanted.key());
+      Element here = inKernel.get(wanted.key());
       assertThat(here.data()).isEqualTo(wanted.data());
-      off = Math.max(off, Math.abs(here.endMs() - wanted.endMs()));
+      maxExpiryErrorMs = Math.max(maxExpiryErrorMs, Math.abs(here.endMs() - wanted.endMs()));
     }
-    assertThat(off).isLessThanOrEqualTo(ElementWriter.EXPIRY_TOLERANCE_MS);
-    System.out.println("ends are off by " + off + " ms at most");
+    assertThat(maxExpiryErrorMs).isLessThanOrEqualTo(ElementWriter.EXPIRY_TOLERANCE_MS);
+    System.out.println("ends are off by " + maxExpiryErrorMs + " ms at most");
     ScopeReport again = write(map);
     assertThat(again.unchanged()).isEqualTo(10_000);
   }
@@ -155,7 +156,8 @@ class RealMapsTest {
   @Test
   void prefersLatestExpiringElementsWhenMapIsFull() throws Exception {
     MapShape map =
-        map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m; size 1000;");
+        createMap(
+            "clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m; size 1000;");
     for (int i = 0; i < 2_500; i++) {
       replicateElement(map, i, 0x200, 10L * i);
     }
@@ -174,23 +176,25 @@ class RealMapsTest {
    */
   @Test
   void losesNoElementsWhenPacketsUpdateMapDuringWrite() throws Exception {
-    MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
+    MapShape map =
+        createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     int clients = 20_000;
-    List<Element> held = new ArrayList<>();
+    List<Element> replicated = new ArrayList<>();
     for (int i = 0; i < clients; i++) {
-      held.add(replicateElement(map, i, 0x200, random.nextInt(110_000)).element(map));
+      replicated.add(replicateElement(map, i, 0x200, random.nextInt(110_000)).element(map));
     }
-    AtomicBoolean over = new AtomicBoolean();
+    AtomicBoolean writeFinished = new AtomicBoolean();
     AtomicInteger packets = new AtomicInteger();
     Map<Bytes, Long> seen = new HashMap<>();
     AtomicReference<Exception> failure = new AtomicReference<>();
     Thread traffic =
         new Thread(
             () -> {
-              Random whose = new Random(seed);
+              Random clientPicker = new Random(seed);
               try (NftMaps own = host.call(HostMaps::open)) {
-                while (!over.get()) {
-                  packet(own, map, number(0x0A000000 + whose.nextInt(clients)), seen);
+                while (!writeFinished.get()) {
+                  simulatePacket(
+                      own, map, number(0x0A000000 + clientPicker.nextInt(clients)), seen);
                   packets.incrementAndGet();
                 }
               } catch (Exception e) {
@@ -202,7 +206,7 @@ class RealMapsTest {
     try {
       report = write(map);
     } finally {
-      over.set(true);
+      writeFinished.set(true);
       traffic.join();
     }
     assertThat(failure.get()).isNull();
@@ -211,19 +215,19 @@ class RealMapsTest {
     assertThat(report.applied() + report.unchanged() + report.expired()).isEqualTo(clients);
     // Look the elements up by key. On a slow host the oldest elements are expiring by now, which
     // makes the kernel omit live elements from a listing.
-    Map<Bytes, Element> there = new HashMap<>();
-    for (Element each : kernel.get(map, held.stream().map(Element::key).toList())) {
-      there.put(each.key(), each);
+    Map<Bytes, Element> inKernel = new HashMap<>();
+    for (Element each : kernel.get(map, replicated.stream().map(Element::key).toList())) {
+      inKernel.put(each.key(), each);
     }
     long expiredBeforeMs = System.currentTimeMillis() + ElementWriter.EXPIRY_TOLERANCE_MS;
     long shortened =
         seen.entrySet().stream()
             .filter(each -> each.getValue() > expiredBeforeMs)
-            .filter(each -> there.get(each.getKey()).endMs() < each.getValue() - 50)
+            .filter(each -> inKernel.get(each.getKey()).endMs() < each.getValue() - 50)
             .count();
     System.out.println(shortened + " of " + seen.size() + " were shortened");
-    assertThat(held)
-        .filteredOn(each -> each.endMs() > expiredBeforeMs && !there.containsKey(each.key()))
+    assertThat(replicated)
+        .filteredOn(each -> each.endMs() > expiredBeforeMs && !inKernel.containsKey(each.key()))
         .as("elements that are missing before their expiry")
         .isEmpty();
   }
@@ -232,8 +236,8 @@ class RealMapsTest {
    * Imitates the nftables {@code update} statement by replacing the client's element with one that
    * has the full timeout.
    */
-  private static void packet(NftMaps maps, MapShape map, Bytes client, Map<Bytes, Long> seen)
-      throws Exception {
+  private static void simulatePacket(
+      NftMaps maps, MapShape map, Bytes client, Map<Bytes, Long> seen) throws Exception {
     long end = System.currentTimeMillis() + TIMEOUT_MS;
     Element fresh = new Element(client, map.data().swapMarks(number(0x201)), 0, end);
     List<Bytes> old = maps.get(map, List.of(client)).stream().map(Element::key).toList();
@@ -244,7 +248,8 @@ class RealMapsTest {
 
   @Test
   void elementExpiringDuringWriteIsNotAMismatch() throws Exception {
-    MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
+    MapShape map =
+        createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     for (int i = 0; i < 20_000; i++) {
       replicateElement(map, i, 0x200, TIMEOUT_MS - random.nextInt(400));
     }
@@ -255,7 +260,8 @@ class RealMapsTest {
 
   @Test
   void fencingStopsWriteBetweenChunks() throws Exception {
-    MapShape map = map("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
+    MapShape map =
+        createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     for (int i = 0; i < 3 * ElementWriter.CHUNK_SIZE; i++) {
       replicateElement(map, i, 0x200, 0);
     }
@@ -267,7 +273,7 @@ class RealMapsTest {
 
   @Test
   void backendsThatTheRulesDoNotAcceptAreNotWritten() throws Exception {
-    MapShape map = map("served", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
+    MapShape map = createMap("served", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     replicateElement(map, 1, 0x200, 0);
     replicateElement(map, 2, 0x209, 0);
     assertThat(write(map).notes()).anyMatch(note -> note.contains("does not exist"));
@@ -289,7 +295,7 @@ class RealMapsTest {
             + " timeout 3h; }");
     MapShape set = kernel.find("inet shop affinity-1/a/b__tcp/80").orElseThrow();
     MapShape joined =
-        map(
+        createMap(
             "joined",
             "type ether_addr . ipv6_addr . inet_service . mark : ipv4_addr . inet_service;"
                 + " flags timeout; timeout 1m;");

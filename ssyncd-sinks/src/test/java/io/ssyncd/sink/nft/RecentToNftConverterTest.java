@@ -33,10 +33,10 @@ class RecentToNftConverterTest extends NftSinkFixture {
   }
 
   private int mark(String address) throws Exception {
-    Element there = kernelElement(address);
-    return there == null
+    Element element = kernelElement(address);
+    return element == null
         ? 0
-        : Integer.parseInt(MARK.text(MARK.swapMarks(there.data())).substring(2), 16);
+        : Integer.parseInt(MARK.text(MARK.swapMarks(element.data())).substring(2), 16);
   }
 
   @Test

@@ -30,9 +30,9 @@ class UnnamedRefusalTest extends NftSinkFixture {
     kernel.namesRefusedElements = false;
   }
 
-  private Element element(int client, long leftMs) {
+  private Element element(int client, long remainingMs) {
     Bytes key = Bytes.of(ByteBuffer.allocate(Integer.BYTES).putInt(client).array());
-    return new Element(key, mark(0x200), TIMEOUT_MS, now + leftMs);
+    return new Element(key, mark(0x200), TIMEOUT_MS, now + remainingMs);
   }
 
   private ElementWriter writer(Map<Bytes, Element> believedPresent) {

@@ -57,7 +57,7 @@ class BackupListenerTest {
   private final TableIntake cluster = new TableIntake();
   private final AtomicBoolean leads = new AtomicBoolean(true);
   private final int port = freePort();
-  private final FakePositionMapping places = new FakePositionMapping();
+  private final FakePositionMapping positionMapping = new FakePositionMapping();
   private BackupListener listener = listener("127.0.0.1/32", 1 << 18, TIMEOUT);
 
   private static int freePort() {
@@ -87,19 +87,19 @@ class BackupListenerTest {
           }
         },
         entry -> entry.stampsMs(),
-        places,
+        positionMapping,
         leads::get);
   }
 
   @BeforeEach
-  void lead() {
+  void becomeLeader() {
     leads.set(true);
     listener.look();
     until(() -> listener.figures().listening());
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     listener.close();
   }
 
@@ -125,12 +125,12 @@ class BackupListenerTest {
   @Test
   void closesConnectionAcceptedWhileListenerWasClosing() throws IOException {
     InetAddress host = InetAddress.getByName(HOST);
-    try (ServerSocket shut = new ServerSocket(0, 1, host);
-        Socket backup = new Socket(host, shut.getLocalPort());
-        Socket taken = shut.accept()) {
-      shut.close();
-      listener.startConnection(taken, shut);
-      assertThat(taken.isClosed()).isTrue();
+    try (ServerSocket closedListener = new ServerSocket(0, 1, host);
+        Socket backup = new Socket(host, closedListener.getLocalPort());
+        Socket accepted = closedListener.accept()) {
+      closedListener.close();
+      listener.startConnection(accepted, closedListener);
+      assertThat(accepted.isClosed()).isTrue();
       assertThat(backup.getInputStream().read()).isEqualTo(-1);
     }
     until(() -> listener.figures().connected() == 0);
@@ -156,7 +156,7 @@ class BackupListenerTest {
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 200");
 
       cluster.apply(new Mutation.ClearScope(Scope.farm("f1")));
-      command(new Entry.Operation.Clear(Kind.RECENT, null));
+      applyCommand(new Entry.Operation.Clear(Kind.RECENT, null));
       until(() -> backup.sessions().isEmpty() && backup.entries().isEmpty());
       assertThat(backup.clearCount()).isEqualTo(1);
     }
@@ -180,7 +180,7 @@ class BackupListenerTest {
     }
   }
 
-  private void command(Entry.Operation operation) {
+  private void applyCommand(Entry.Operation operation) {
     SessionTable table = cluster.table();
     table.apply(
         table.appliedIndex() + 1,
@@ -207,7 +207,7 @@ class BackupListenerTest {
     }
   }
 
-  private static HttpSession labelled(long service, String key, long seconds) {
+  private static HttpSession labelledSession(long service, String key, long seconds) {
     return new HttpSession(
         new HttpKey("f1", 0x8000_0050L, service, Bytes.utf8(key)),
         0xbbbb_0001L,
@@ -231,9 +231,12 @@ class BackupListenerTest {
 
     @Override
     public Optional<SessionRecord> here(SessionRecord kept) {
-      HttpSession its = (HttpSession) kept;
-      return here(its.key())
-          .map(key -> new HttpSession((HttpKey) key, 1, its.address(), its.lastAccessMs()));
+      HttpSession httpSession = (HttpSession) kept;
+      return here(httpSession.key())
+          .map(
+              key ->
+                  new HttpSession(
+                      (HttpKey) key, 1, httpSession.address(), httpSession.lastAccessMs()));
     }
 
     @Override
@@ -247,12 +250,12 @@ class BackupListenerTest {
 
   @Test
   void sendsLabelledSessionsByPosition() {
-    put(labelled(0xaaaa_0003L, "a", 1));
-    put(labelled(0xaaaa_0007L, "b", 1));
+    put(labelledSession(0xaaaa_0003L, "a", 1));
+    put(labelledSession(0xaaaa_0007L, "b", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().equals(Map.of("f1 0 3 a", "1 10.0.0.1 1")));
-      put(labelled(0xaaaa_0003L, "c", 2));
-      cluster.apply(new Mutation.Delete(labelled(0xaaaa_0003L, "a", 1).key()));
+      put(labelledSession(0xaaaa_0003L, "c", 2));
+      cluster.apply(new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
       until(() -> backup.sessions().equals(Map.of("f1 0 3 c", "1 10.0.0.1 2")));
       assertThat(listener.figures().notSent()).containsEntry("no-place", 1L);
       assertThat(listener.warnings())
@@ -269,18 +272,18 @@ class BackupListenerTest {
   void legacyBackupKeepsSessionWhenItIsConvertedToLabels() {
     put(session(3, "a", 1));
     put(session(3, "b", 1));
-    put(labelled(0xaaaa_0003L, "b", 5));
+    put(labelledSession(0xaaaa_0003L, "b", 5));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       Map<String, String> both = Map.of("f1 0 3 a", "1 10.0.0.1 1", "f1 0 3 b", "1 10.0.0.1 5");
       until(() -> backup.sessions().equals(both));
-      put(labelled(0xaaaa_0003L, "a", 1));
+      put(labelledSession(0xaaaa_0003L, "a", 1));
       cluster.apply(new Mutation.Delete(session(3, "a", 1).key()));
       cluster.apply(new Mutation.Delete(session(3, "b", 1).key()));
       put(session(4, "last", 1));
       until(() -> backup.sessions().containsKey("f1 0 4 last"));
       assertThat(backup.sessions()).containsAllEntriesOf(both);
 
-      cluster.apply(new Mutation.Delete(labelled(0xaaaa_0003L, "a", 1).key()));
+      cluster.apply(new Mutation.Delete(labelledSession(0xaaaa_0003L, "a", 1).key()));
       until(() -> !backup.sessions().containsKey("f1 0 3 a"));
     }
   }
@@ -291,12 +294,12 @@ class BackupListenerTest {
    */
   @Test
   void sendsLabelledSessionsOncePositionsAreKnown() {
-    places.known = false;
-    put(labelled(0xaaaa_0003L, "a", 1));
+    positionMapping.known = false;
+    put(labelledSession(0xaaaa_0003L, "a", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> listener.figures().notSent().containsKey("no-place"));
       assertThat(backup.sessions()).isEmpty();
-      places.known = true;
+      positionMapping.known = true;
       until(() -> backup.sessions().equals(Map.of("f1 0 3 a", "1 10.0.0.1 1")));
       until(() -> listener.warnings().isEmpty());
     }
@@ -306,7 +309,7 @@ class BackupListenerTest {
   void disconnectsSlowBackupWithoutBlockingOthers() {
     listener.close();
     listener = listener("127.0.0.1/32", 5_000, TIMEOUT);
-    lead();
+    becomeLeader();
     try (LegacyBackupSimulator slow = new LegacyBackupSimulator(HOST, port);
         LegacyBackupSimulator good = new LegacyBackupSimulator(HOST, port)) {
       put(session(0, "k", 1));
@@ -332,9 +335,9 @@ class BackupListenerTest {
     for (int i = 0; i < 15_000; i++) {
       put(session(0, "a-key-that-takes-some-room-in-every-buffer-on-the-way-" + i, 1));
     }
-    lead();
+    becomeLeader();
     try (NonReadingBackup backup = new NonReadingBackup()) {
-      backup.hello();
+      backup.sendHandshake();
       until(() -> listener.figures().dropped().containsKey("does-not-read"));
       until(() -> listener.figures().connected() == 0);
     }
@@ -353,7 +356,7 @@ class BackupListenerTest {
       }
     }
 
-    void hello() {
+    void sendHandshake() {
       send(ProtocolCaptures.bytes("50"));
     }
 
@@ -387,9 +390,9 @@ class BackupListenerTest {
     }
     listener.close();
     listener = listener("10.99.0.0/16", 1 << 18, TIMEOUT);
-    lead();
-    try (LegacyBackupSimulator stranger = new LegacyBackupSimulator(HOST, port)) {
-      until(() -> stranger.isDisconnected());
+    becomeLeader();
+    try (LegacyBackupSimulator disallowedBackup = new LegacyBackupSimulator(HOST, port)) {
+      until(() -> disallowedBackup.isDisconnected());
       assertThat(listener.figures().dropped()).containsEntry("stranger", 1L);
     }
   }
@@ -405,7 +408,7 @@ class BackupListenerTest {
     }
     assertThatThrownBy(() -> new LegacyBackupSimulator(HOST, port))
         .isInstanceOf(UncheckedIOException.class);
-    lead();
+    becomeLeader();
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 1);
     }

@@ -37,10 +37,10 @@ class LegacyBackupConnectionTest {
             HostRecords.NONE,
             new LegacyBackupCounters(),
             10);
-    Thread tells = new Thread(link::sendLoop);
-    tells.start();
+    Thread sender = new Thread(link::sendLoop);
+    sender.start();
     link.receiveLoop();
-    tells.join();
+    sender.join();
     assertThat(socket.timeouts).startsWith(10_000).endsWith(0).hasSizeGreaterThan(1);
     assertThat(link.disconnectReason(Long.MAX_VALUE)).isNull();
   }
@@ -51,17 +51,17 @@ class LegacyBackupConnectionTest {
    */
   private static final class ScriptedSocket extends Socket {
     final List<Integer> timeouts = new ArrayList<>();
-    private final Deque<byte[]> says = new ArrayDeque<>();
-    private final CountDownLatch asked = new CountDownLatch(1);
+    private final Deque<byte[]> incoming = new ArrayDeque<>();
+    private final CountDownLatch handshakeRead = new CountDownLatch(1);
 
     /**
      * Counts three writes. The first may have begun before the backup's request and the second
      * sends the state, so the third proves that the state was sent.
      */
-    private final CountDownLatch told = new CountDownLatch(3);
+    private final CountDownLatch fullStateSent = new CountDownLatch(3);
 
-    ScriptedSocket(byte[]... says) {
-      this.says.addAll(List.of(says));
+    ScriptedSocket(byte[]... incoming) {
+      this.incoming.addAll(List.of(incoming));
     }
 
     @Override
@@ -84,10 +84,10 @@ class LegacyBackupConnectionTest {
 
         @Override
         public int read(byte[] to, int from, int length) throws IOException {
-          byte[] next = says.poll();
+          byte[] next = incoming.poll();
           if (next != HELLO) {
-            asked.countDown();
-            await(told);
+            handshakeRead.countDown();
+            await(fullStateSent);
           }
           if (next == null) {
             return -1;
@@ -106,8 +106,8 @@ class LegacyBackupConnectionTest {
 
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
-          if (asked.getCount() == 0) {
-            told.countDown();
+          if (handshakeRead.getCount() == 0) {
+            fullStateSent.countDown();
           }
         }
       };

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
  */
 class LabelledSessionsTest extends PoundFixture {
 
-  private Map<HttpKey, HttpSession> replicated() {
+  private Map<HttpKey, HttpSession> replicatedSessions() {
     return table.asMap().values().stream()
         .map(record -> (HttpSession) record)
         .collect(Collectors.toMap(HttpSession::key, session -> session));
@@ -62,7 +62,7 @@ class LabelledSessionsTest extends PoundFixture {
         List.of(backends.get(1), backends.get(0)));
   }
 
-  private static Farm named() throws Exception {
+  private static Farm farmWithNamedServices() throws Exception {
     Farm spec = Farm.ofSpec(FARM, "2x300,2x300");
     List<Farm.Service> services = spec.listeners().get(0).services();
     return new Farm(
@@ -71,24 +71,24 @@ class LabelledSessionsTest extends PoundFixture {
             new Farm.Listener(
                 "127.0.0.1",
                 80,
-                List.of(named("web", services.get(0)), named("api", services.get(1))))));
+                List.of(withName("web", services.get(0)), withName("api", services.get(1))))));
   }
 
-  private static Farm.Service named(String name, Farm.Service service) {
+  private static Farm.Service withName(String name, Farm.Service service) {
     return new Farm.Service(
         name, service.type(), service.id(), service.ttlSeconds(), service.backends());
   }
 
   @Test
   void mapsLabelledSessionsToReorderedServicesAndBackends() throws Exception {
-    Farm farm = named();
+    Farm farm = farmWithNamedServices();
     PoundSimulator one = pound(farm);
     intake.readsLabels = true;
     one.add(0, 0, key("anna"), 1);
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     one.add(0, 1, key("ben"), 0);
     awaitWithTimeout().until(() -> table.size() == 2);
-    assertThat(replicated().keySet()).allMatch(key -> key.listener() == 0x8000_0050L);
+    assertThat(replicatedSessions().keySet()).allMatch(key -> key.listener() == 0x8000_0050L);
     endpoint.close();
     one.close();
 
@@ -96,24 +96,24 @@ class LabelledSessionsTest extends PoundFixture {
     PoundEndpoint standby = endpoint();
     awaitLive(standby);
     assertThat(write(standby).applied()).isEqualTo(2);
-    Map<HttpKey, HttpSession> held = sessionsIn(other);
-    assertThat(held.get(httpKey(0, 1, "anna")).backend()).isZero();
-    assertThat(held.get(httpKey(0, 0, "ben")).backend()).isEqualTo(1);
+    Map<HttpKey, HttpSession> inPound = sessionsIn(other);
+    assertThat(inPound.get(httpKey(0, 1, "anna")).backend()).isZero();
+    assertThat(inPound.get(httpKey(0, 0, "ben")).backend()).isEqualTo(1);
     assertThat(write(standby).unchanged()).isEqualTo(2);
   }
 
   @Test
   void standbyWarnsAboutRenamedServiceBeforeWriting() throws Exception {
-    PoundSimulator one = pound(named());
+    PoundSimulator one = pound(farmWithNamedServices());
     intake.readsLabels = true;
     one.add(0, 0, key("anna"), 1);
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.close();
     one.close();
 
-    List<Farm.Service> services = named().listeners().get(0).services();
-    Farm.Service renamed = named("shop", services.get(0));
+    List<Farm.Service> services = farmWithNamedServices().listeners().get(0).services();
+    Farm.Service renamed = withName("shop", services.get(0));
     pound(new Farm(FARM, List.of(new Farm.Listener("127.0.0.1", 80, List.of(renamed)))));
     PoundEndpoint standby = endpoint();
     awaitLive(standby);
@@ -132,10 +132,10 @@ class LabelledSessionsTest extends PoundFixture {
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
   void writesNewerRecordWhenSessionHasBothLabelAndPositionKeys() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.add(0, 0, key("anna"), 1);
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.source().stop();
     table.put(session(0, 0, 0, "anna", 100));
@@ -157,15 +157,18 @@ class LabelledSessionsTest extends PoundFixture {
 
   @Test
   void replicatesRefreshesAndDeletionsOfLabelledSessions() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     pound.add(0, 0, key("anna"), 0);
     awaitWithTimeout().until(() -> table.size() == 1);
     nowS.addAndGet(20);
     pound.touch(0, 0, key("anna"));
     awaitWithTimeout()
-        .until(() -> replicated().values().iterator().next().lastAccessMs() == nowS.get() * 1000);
+        .until(
+            () ->
+                replicatedSessions().values().iterator().next().lastAccessMs()
+                    == nowS.get() * 1000);
     nowS.addAndGet(400);
     assertThat(pound.expireSessions()).isPositive();
     awaitWithTimeout().until(() -> table.size() == 0);
@@ -174,61 +177,61 @@ class LabelledSessionsTest extends PoundFixture {
 
   @Test
   void convertsPositionsToLabelsOnceAllMembersSupportLabels() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitReplicated(pound);
     HttpSession gone = session(0, 7, 0, "of a service that is not there", 10);
     table.put(gone);
     intake.readsLabels = true;
     awaitWithTimeout().until(() -> !table.asMap().containsKey(httpKey(0, 0, "anna")));
-    assertThat(replicated()).hasSize(2).containsEntry(gone.key(), gone);
+    assertThat(replicatedSessions()).hasSize(2).containsEntry(gone.key(), gone);
     assertThat(endpoint.part(replicatedSession("anna").key()).text("serviceName")).isEqualTo("web");
     pound.add(0, 1, key("ben"), 0);
     awaitWithTimeout().until(() -> table.size() == 3);
-    assertThat(replicated()).doesNotContainKey(httpKey(0, 1, "ben"));
+    assertThat(replicatedSessions()).doesNotContainKey(httpKey(0, 1, "ben"));
   }
 
   @Test
   void convertsBetweenPositionsAndLabelsInBothDirections() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     pound.add(0, 1, key("ben"), 1);
     awaitWithTimeout().until(() -> table.size() == 1);
 
-    HttpSession kept = replicatedSession("ben");
-    assertThat(endpoint.part(kept.key()).text("serviceName")).isEqualTo("api");
-    HttpSession told =
-        new HttpSession(httpKey(0, 1, "ben"), 1, kept.address(), kept.lastAccessMs());
-    assertThat(endpoint.kept(told)).contains(kept);
-    assertThat(endpoint.kept(told.key())).contains(kept.key());
-    assertThat(endpoint.here(kept)).contains(told);
-    assertThat(endpoint.here(kept.key())).contains(told.key());
+    HttpSession byLabel = replicatedSession("ben");
+    assertThat(endpoint.part(byLabel.key()).text("serviceName")).isEqualTo("api");
+    HttpSession byPosition =
+        new HttpSession(httpKey(0, 1, "ben"), 1, byLabel.address(), byLabel.lastAccessMs());
+    assertThat(endpoint.kept(byPosition)).contains(byLabel);
+    assertThat(endpoint.kept(byPosition.key())).contains(byLabel.key());
+    assertThat(endpoint.here(byLabel)).contains(byPosition);
+    assertThat(endpoint.here(byLabel.key())).contains(byPosition.key());
     assertThat(endpoint.kept(httpKey(0, 7, "ben"))).isEmpty();
   }
 
   @Test
   void labelConversionKeepsNewerLocalSession() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
-    Map<Object, Mutation> waiting = Collections.synchronizedMap(new LinkedHashMap<>());
-    Intake slow = new CoalescingIntake(table, waiting);
+    Map<Object, Mutation> pending = Collections.synchronizedMap(new LinkedHashMap<>());
+    Intake slow = new CoalescingIntake(table, pending);
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     endpoint.source().start(slow);
-    awaitWithTimeout().until(() -> waiting.size() == 2);
-    waiting.values().forEach(table::apply);
+    awaitWithTimeout().until(() -> pending.size() == 2);
+    pending.values().forEach(table::apply);
     assertThat(table.size()).isEqualTo(1);
     assertThat(endpoint.here(replicatedSession("anna")))
-        .hasValueSatisfying(its -> assertThat(((HttpSession) its).backend()).isEqualTo(1));
+        .hasValueSatisfying(local -> assertThat(((HttpSession) local).backend()).isEqualTo(1));
   }
 
   @Test
   void labelConversionKeepsDeletionDelayed() throws Exception {
-    PoundSimulator pound = pound(named());
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = pound(farmWithNamedServices());
+    PoundEndpoint endpoint = startIngest();
     pound.add(0, 0, key("anna"), 1);
     pound.add(0, 0, key("ben"), 1);
     awaitReplicated(pound);
@@ -236,7 +239,8 @@ class LabelledSessionsTest extends PoundFixture {
     awaitWithTimeout().until(() -> ((PoundSource) endpoint.source()).counters().held() == 1);
 
     intake.readsLabels = true;
-    awaitWithTimeout().until(() -> replicated().keySet().stream().allMatch(HttpKey::isLabelled));
+    awaitWithTimeout()
+        .until(() -> replicatedSessions().keySet().stream().allMatch(HttpKey::isLabelled));
     assertThat(table.size()).isEqualTo(2);
 
     nowS.addAndGet(60);
@@ -246,7 +250,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   @Test
   void labelConversionKeepsUncommittedRefresh() throws Exception {
-    PoundSimulator pound = pound(named());
+    PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));
     InFlightBatchIntake log = new InFlightBatchIntake(table);
@@ -255,10 +259,10 @@ class LabelledSessionsTest extends PoundFixture {
     endpoint.source().start(log);
     // Starting the source and completing Pound's first session dump each trigger a resync. The
     // uncommitted refresh may therefore be queued twice, so do not wait for an exact count.
-    awaitWithTimeout().until(() -> !log.waiting.isEmpty());
+    awaitWithTimeout().until(() -> !log.pending.isEmpty());
 
     log.readsLabels = true;
-    awaitWithTimeout().until(() -> log.compared);
+    awaitWithTimeout().until(() -> log.resyncFinished);
     log.commit();
     assertThat(replicatedSession("anna").key().isLabelled()).isTrue();
     assertThat(replicatedSession("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
@@ -270,7 +274,7 @@ class LabelledSessionsTest extends PoundFixture {
    */
   private static final class InFlightBatchIntake implements Intake {
     final MapTable table;
-    final List<Mutation> waiting = new CopyOnWriteArrayList<>();
+    final List<Mutation> pending = new CopyOnWriteArrayList<>();
     volatile boolean readsLabels;
     private volatile boolean deleted;
 
@@ -278,15 +282,15 @@ class LabelledSessionsTest extends PoundFixture {
      * Whether the source has finished the resync that queued a deletion. Set when the source next
      * queries label support.
      */
-    volatile boolean compared;
+    volatile boolean resyncFinished;
 
     InFlightBatchIntake(MapTable table) {
       this.table = table;
     }
 
     void commit() {
-      waiting.forEach(table::apply);
-      waiting.clear();
+      pending.forEach(table::apply);
+      pending.clear();
     }
 
     @Override
@@ -295,7 +299,7 @@ class LabelledSessionsTest extends PoundFixture {
         commit();
         deleted = true;
       }
-      waiting.add(mutation);
+      pending.add(mutation);
       return true;
     }
 
@@ -306,7 +310,7 @@ class LabelledSessionsTest extends PoundFixture {
 
     @Override
     public boolean readsLabels() {
-      compared = deleted;
+      resyncFinished = deleted;
       return readsLabels;
     }
 
@@ -318,14 +322,14 @@ class LabelledSessionsTest extends PoundFixture {
    * An ingest queue that keeps only the latest change for each key, as the daemon does until it
    * proposes the changes to the Raft log.
    */
-  private record CoalescingIntake(MapTable table, Map<Object, Mutation> waiting) implements Intake {
+  private record CoalescingIntake(MapTable table, Map<Object, Mutation> pending) implements Intake {
     @Override
     public boolean offer(Mutation mutation) {
       Object key =
           mutation instanceof Mutation.Put put
               ? put.session().key()
               : ((Mutation.Delete) mutation).key();
-      waiting.put(key, mutation);
+      pending.put(key, mutation);
       return true;
     }
 
@@ -339,7 +343,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   private HttpSession replicatedSession(String key) {
-    return replicated().values().stream()
+    return replicatedSessions().values().stream()
         .filter(session -> session.key().key().latin1().equals(key))
         .findAny()
         .orElseThrow();

@@ -42,7 +42,7 @@ class MaintenanceTest extends PoundFixture {
       """;
 
   private PoundEndpoint endpoint(String state) throws IOException {
-    list(state);
+    setPoundctlListing(state);
     Path program = directory.resolve("poundctl");
     Files.writeString(
         program,
@@ -66,105 +66,110 @@ class MaintenanceTest extends PoundFixture {
     return opened;
   }
 
-  private void list(String state) throws IOException {
+  private void setPoundctlListing(String state) throws IOException {
     Path next = directory.resolve("list.next");
     Files.writeString(next, state);
     Files.move(next, directory.resolve("list"), java.nio.file.StandardCopyOption.REPLACE_EXISTING);
   }
 
-  private List<String> commands() throws IOException {
+  private List<String> recordedPoundctlCommands() throws IOException {
     Path commands = directory.resolve("commands");
     return Files.exists(commands) ? Files.readAllLines(commands) : List.of();
   }
 
-  private static String disabled(String line) {
+  private static String listingWithDisabled(String line) {
     return ACTIVE.replace(line, line.replace("status=\"active\"", "status=\"DISABLED\""));
   }
 
   @Test
   void standbyDisablesServicesAndBackendsDisabledOnLeader() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     assertThat(write(leader).complete()).isTrue();
-    started(leader);
-    list(
-        disabled(
+    startIngest(leader);
+    setPoundctlListing(
+        listingWithDisabled(
                 "address=\"10.1.1.2:80\" avg=\"0.0\" priority=\"5\" alive=\"yes\""
                     + " status=\"active\"")
             .replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     awaitWithTimeout()
         .until(() -> leader.maintenance().filter(now -> now.length() == 2 * 13).isPresent());
-    Bytes told = leader.maintenance().orElseThrow();
+    Bytes maintenanceState = leader.maintenance().orElseThrow();
     leader.close();
-    assertThat(commands()).isEmpty();
+    assertThat(recordedPoundctlCommands()).isEmpty();
 
     PoundEndpoint standby = endpoint(ACTIVE);
-    assertThat(standby.maintenance()).as("remembered on disk").contains(told);
+    assertThat(standby.maintenance()).as("remembered on disk").contains(maintenanceState);
     assertThat(standby.sink().write(order(true)).get(0).notes())
         .containsExactly(
             "ssyncd would apply these changes from the leader's Pound: disable port 1 s0, disable"
                 + " port 1 s0 10.1.1.2:80.");
-    assertThat(commands()).as("of a dry run").isEmpty();
+    assertThat(recordedPoundctlCommands()).as("of a dry run").isEmpty();
     ScopeReport report = write(standby);
     assertThat(report.notes()).singleElement().asString().contains("disabled port 1 s0");
-    assertThat(commands()).containsExactly("-s 0 0", "-b 0 0 1");
+    assertThat(recordedPoundctlCommands()).containsExactly("-s 0 0", "-b 0 0 1");
   }
 
   @Test
   void standbyEnablesServiceReenabledOnLeader() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint standby =
         endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     standby.learnMaintenance(Bytes.EMPTY);
     awaitWithTimeout().until(() -> standby.maintenance().isPresent());
     write(standby);
-    assertThat(commands()).containsExactly("-S 0 0");
+    assertThat(recordedPoundctlCommands()).containsExactly("-S 0 0");
   }
 
   @Test
   void leavesPoundUnchangedWithoutMaintenanceStateFromLeader() throws Exception {
-    pound();
+    startPound();
     write(endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>")));
-    assertThat(commands()).isEmpty();
+    assertThat(recordedPoundctlCommands()).isEmpty();
   }
 
   @Test
   void keepsMaintenanceStateWhenPoundctlFailsDuringWrite() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     write(leader);
-    started(leader);
-    list(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
+    startIngest(leader);
+    setPoundctlListing(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     awaitWithTimeout()
-        .until(() -> leader.maintenance().filter(told -> told.length() == 13).isPresent());
-    Optional<Bytes> told = leader.maintenance();
+        .until(
+            () ->
+                leader
+                    .maintenance()
+                    .filter(maintenanceState -> maintenanceState.length() == 13)
+                    .isPresent());
+    Optional<Bytes> maintenanceState = leader.maintenance();
     leader.close();
 
     PoundEndpoint next = endpoint("no list\n");
     write(next);
-    started(next);
-    list(ACTIVE);
-    awaitWithTimeout().until(() -> commands().contains("-s 0 0"));
-    assertThat(next.maintenance()).isEqualTo(told);
+    startIngest(next);
+    setPoundctlListing(ACTIVE);
+    awaitWithTimeout().until(() -> recordedPoundctlCommands().contains("-s 0 0"));
+    assertThat(next.maintenance()).isEqualTo(maintenanceState);
   }
 
   @Test
   void poundctlFailureWarnsButDoesNotBlockWrite() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint standby = endpoint("no list\n");
     standby.learnMaintenance(Bytes.EMPTY);
     awaitWithTimeout().until(() -> standby.maintenance().isPresent());
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(standby).applied()).isEqualTo(1);
     assertThat(standby.sink().warnings()).extracting("code").contains("maintenance-unknown");
-    list(ACTIVE);
+    setPoundctlListing(ACTIVE);
     write(standby);
     assertThat(standby.sink().warnings()).extracting("code").doesNotContain("maintenance-unknown");
   }
 
   @Test
   void followerRetriesFailedPoundctl() throws Exception {
-    pound();
+    startPound();
     PoundLink link = endpoint("no list\n").link();
     PoundctlTool tool =
         new PoundctlTool(
@@ -174,7 +179,7 @@ class MaintenanceTest extends PoundFixture {
     assertThat(maintenance.bringAbout(link.farm().running())).isEmpty();
     maintenance.askAgain();
     assertThat(maintenance.warning()).isPresent();
-    list(ACTIVE);
+    setPoundctlListing(ACTIVE);
     maintenance.askAgain();
     assertThat(maintenance.warning()).isEmpty();
   }
@@ -185,16 +190,16 @@ class MaintenanceTest extends PoundFixture {
    */
   @Test
   void manuallyDisabledServiceStaysDisabledAfterAnotherWrite() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     leader.learnMaintenance(Bytes.EMPTY);
     awaitWithTimeout().until(() -> leader.maintenance().isPresent());
     write(leader);
-    list(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
+    setPoundctlListing(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
     assertThat(leader.sink().write(order(true)).get(0).notes()).isEmpty();
     write(leader);
-    assertThat(commands()).isEmpty();
-    started(leader);
+    assertThat(recordedPoundctlCommands()).isEmpty();
+    startIngest(leader);
     awaitWithTimeout()
         .until(() -> leader.maintenance().filter(now -> now.length() == 13).isPresent());
   }

@@ -19,22 +19,22 @@ class PoundClockTest extends PoundFixture {
   private static final long HOUR_S = 3600;
 
   private final AtomicLong elapsedS = new AtomicLong();
-  private final AtomicLong setS = new AtomicLong();
+  private final AtomicLong clockStepSeconds = new AtomicLong();
 
-  private PoundEndpoint startedWithItsClock() {
+  private PoundEndpoint startEndpointWithSteppableClock() {
     long beginS = nowS.get();
     HostClock clock =
         new HostClock(
-            () -> (beginS + elapsedS.get() + setS.get()) * 1000,
+            () -> (beginS + elapsedS.get() + clockStepSeconds.get()) * 1000,
             () -> Duration.ofSeconds(elapsedS.get()).toNanos());
-    return started(endpoint(config().withClock(clock)));
+    return startIngest(endpoint(config().withClock(clock)));
   }
 
   /** Starts an endpoint as if the cluster had two other members whose clocks are always correct. */
-  private PoundEndpoint startedInACluster() {
-    long rightMs = nowS.get() * 1000;
-    PoundEndpoint endpoint = startedWithItsClock();
-    endpoint.link().config().clock().setPeerClocks(List.of(rightMs, rightMs));
+  private PoundEndpoint startEndpointWithCorrectPeerClocks() {
+    long correctTimeMs = nowS.get() * 1000;
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
+    endpoint.link().config().clock().setPeerClocks(List.of(correctTimeMs, correctTimeMs));
     return endpoint;
   }
 
@@ -49,7 +49,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   private void stepClock(PoundEndpoint endpoint, long seconds) {
-    setS.addAndGet(seconds);
+    clockStepSeconds.addAndGet(seconds);
     nowS.addAndGet(seconds);
     // Reading the clock detects the step at once, so the test need not wait for the endpoint's
     // once-per-second check.
@@ -58,8 +58,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void forwardClockStepDoesNotExpireSessionsEarly() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     PoundSource source = source(endpoint);
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
@@ -79,8 +79,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void sessionsExpiredByForwardClockStepStayReplicated() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -96,8 +96,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void forwardClockStepDoesNotShortenDeletionDelay() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -114,8 +114,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void smallForwardClockStepDoesNotDiscardDeletion() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedInACluster();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -129,8 +129,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void backwardClockStepDoesNotAgeActiveSessions() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
 
@@ -140,15 +140,15 @@ class PoundClockTest extends PoundFixture {
     pound.request(0, 0, key("new"));
 
     awaitWithTimeout().until(() -> table.size() == 2);
-    long rightMs = (nowS.get() + HOUR_S) * 1000;
-    awaitWithTimeout().until(() -> lastAccessMs("a") == rightMs);
-    assertThat(lastAccessMs("new")).isEqualTo(rightMs);
+    long correctTimeMs = (nowS.get() + HOUR_S) * 1000;
+    awaitWithTimeout().until(() -> lastAccessMs("a") == correctTimeMs);
+    assertThat(lastAccessMs("new")).isEqualTo(correctTimeMs);
   }
 
   @Test
   void replicatesUpdatesAfterFastClockIsCorrected() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     stepClock(endpoint, HOUR_S);
     pound.add(0, 0, key("a"), 0);
     awaitReplicated(pound);
@@ -161,8 +161,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void sessionsExpiredByClockStepStayReplicatedWhileOthersAreActive() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedWithItsClock();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("idle"));
     awaitReplicated(pound);
 
@@ -178,8 +178,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void forwardClockStepRewritesLeadersPoundBeforeItExpiresSessions() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedInACluster();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
     write(endpoint);
@@ -193,7 +193,7 @@ class PoundClockTest extends PoundFixture {
     pound.expireSessions();
     assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
 
-    started(endpoint);
+    startIngest(endpoint);
     pound.request(0, 0, key("new"));
     awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(lastAccessMs("a")).isEqualTo(usedMs);
@@ -202,8 +202,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void standbyRestoresSessionsExpiredByForwardClockStep() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedInACluster();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     endpoint.source().stop();
     commit(endpoint, session(0, 0, 1, "a", 10));
     write(endpoint);
@@ -219,9 +219,9 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void aStepOfLessThanAQuarterOfTheShortestTtlRewritesNothing() throws Exception {
-    pound();
-    PoundEndpoint endpoint = startedInACluster();
+  void clockStepBelowQuarterOfShortestTtlTriggersNoRewrite() throws Exception {
+    startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     write(endpoint);
 
     stepClock(endpoint, 15);
@@ -232,8 +232,8 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void dumpAfterBackwardClockStepDoesNotMoveSessionsIntoTheFuture() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = startedInACluster();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
     long usedMs = lastAccessMs("a");
@@ -249,12 +249,12 @@ class PoundClockTest extends PoundFixture {
 
   @Test
   void aFutureTimestampFromBeforeTheDaemonStartedIsReplicatedAsThePresent() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     nowS.addAndGet(HOUR_S);
     pound.add(0, 0, key("a"), 0);
     nowS.addAndGet(-HOUR_S);
 
-    startedWithItsClock();
+    startEndpointWithSteppableClock();
 
     awaitWithTimeout().until(() -> table.size() == 1);
     assertThat(lastAccessMs("a")).isEqualTo(nowS.get() * 1000);

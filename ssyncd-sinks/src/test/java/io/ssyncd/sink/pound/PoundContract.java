@@ -62,7 +62,7 @@ abstract class PoundContract {
   private PoundProcess pound;
 
   /** Starts a Pound process that keeps its configuration and sockets in the given directory. */
-  abstract PoundProcess start(Path where, Farm farm) throws IOException;
+  abstract PoundProcess start(Path poundDirectory, Farm farm) throws IOException;
 
   private static Farm farm() {
     return new Farm(
@@ -96,7 +96,7 @@ abstract class PoundContract {
 
   private PoundEndpoint endpoint() {
     PoundEndpoint endpoint = open();
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     return endpoint;
   }
 
@@ -104,13 +104,13 @@ abstract class PoundContract {
     return open(Optional.empty());
   }
 
-  private PoundEndpoint open(Optional<Path> kept) {
+  private PoundEndpoint open(Optional<Path> cacheDirectory) {
     PoundLinkConfig config =
         PoundLinkConfig.of("f1")
             .withSocketDirectory(pound.socket().getParent())
             .withDeleteHold(Duration.ofSeconds(1));
     PoundEndpoint endpoint =
-        new PoundEndpoint(config, Optional.of(pound.config()), tool(pound), kept);
+        new PoundEndpoint(config, Optional.of(pound.config()), poundctlFor(pound), cacheDirectory);
     opened.push(endpoint);
     return endpoint;
   }
@@ -119,18 +119,18 @@ abstract class PoundContract {
    * Returns the poundctl tool for the given Pound, if available. The sink then uses poundctl to
    * verify its writes.
    */
-  Optional<PoundctlTool> tool(PoundProcess of) {
+  Optional<PoundctlTool> poundctlFor(PoundProcess of) {
     return Optional.empty();
   }
 
-  private PoundEndpoint started() {
+  private PoundEndpoint startIngestingEndpoint() {
     PoundEndpoint endpoint = endpoint();
     endpoint.source().start(intake);
-    within().until(((PoundSource) endpoint.source())::reporting);
+    awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     return endpoint;
   }
 
-  private static ConditionFactory within() {
+  private static ConditionFactory awaitWithTimeout() {
     return await().atMost(Duration.ofSeconds(30)).pollInterval(Duration.ofMillis(5));
   }
 
@@ -142,7 +142,7 @@ abstract class PoundContract {
     return new HttpKey("f1", listener, service, Bytes.of(key(text)));
   }
 
-  private void fill(int count) {
+  private void replicateSessions(int count) {
     long now = System.currentTimeMillis() / 1000;
     for (int i = 0; i < count; i++) {
       table.put(
@@ -170,21 +170,21 @@ abstract class PoundContract {
   @Test
   void replicatesExistingSessionsAndLaterEvents() throws Exception {
     pound.add(0, 0, key("before"), 1);
-    started();
-    within().until(() -> table.size() == 1);
+    startIngestingEndpoint();
+    awaitWithTimeout().until(() -> table.size() == 1);
     pound.add(0, 1, key("other-service"), 0);
     pound.request(1, 0, key("by-http"));
-    within().until(() -> table.size() == 3);
+    awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(((HttpSession) table.get(httpKey(0, 0, "before"))).backend()).isEqualTo(1);
     pound.delete(0, 0, key("before"));
     pound.add(0, 0, key("stays"), 0);
-    within().until(() -> table.get(httpKey(0, 0, "before")) == null || table.size() == 4);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "before")) == null || table.size() == 4);
   }
 
   @Test
   void tenThousandSessionsAreWrittenAndReadBackByteForByte() throws Exception {
     PoundEndpoint endpoint = endpoint();
-    fill(10_000);
+    replicateSessions(10_000);
     ScopeReport report = write(endpoint);
     assertThat(report.applied()).isEqualTo(10_000);
     assertThat(report.complete()).isTrue();
@@ -197,60 +197,61 @@ abstract class PoundContract {
   }
 
   @Test
-  void followerMarksRestartedPoundAsUnwritten() throws Exception {
+  void followerDetectsThatRestartedPoundNeedsRewriting() throws Exception {
     PoundEndpoint endpoint = endpoint();
-    fill(10);
+    replicateSessions(10);
     assertThat(endpoint.sink().isUnwritten()).as("before the first write").isTrue();
     assertThat(write(endpoint).applied()).isEqualTo(10);
     assertThat(endpoint.sink().isUnwritten()).as("after it").isFalse();
     // The restart must be detected although the source was never started, as on a follower.
     pound.restart();
-    within().until(endpoint.sink()::isUnwritten);
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(endpoint.sink()::isUnwritten);
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(10);
     assertThat(endpoint.sink().isUnwritten()).as("after the next").isFalse();
   }
 
   @Test
   void remembersPoundsRunningConfigurationAcrossDaemonRestart() throws Exception {
-    Optional<Path> kept = Optional.of(directory.resolve("kept"));
-    PoundEndpoint before = open(kept);
-    within().until(() -> before.link().status().live());
+    Optional<Path> cacheDirectory = Optional.of(directory.resolve("kept"));
+    PoundEndpoint before = open(cacheDirectory);
+    awaitWithTimeout().until(() -> before.link().status().live());
     before.close();
     Files.writeString(pound.config(), Files.readString(pound.config()).replace("\"a\"", "\"new\""));
 
-    PoundEndpoint after = open(kept);
-    within().until(() -> after.link().status().live());
+    PoundEndpoint after = open(cacheDirectory);
+    awaitWithTimeout().until(() -> after.link().status().live());
     assertThat(after.unprepared()).isEmpty();
     assertThat(after.sink().warnings()).extracting("code").containsExactly("restart-pending");
-    fill(10);
+    replicateSessions(10);
     assertThat(write(after).applied()).isEqualTo(10);
-    assertThat(Files.getPosixFilePermissions(kept.get().resolve("f1.cfg")))
+    assertThat(Files.getPosixFilePermissions(cacheDirectory.get().resolve("f1.cfg")))
         .containsExactlyInAnyOrder(OWNER_READ, OWNER_WRITE);
     after.close();
 
-    PoundEndpoint forgetful = open(Optional.empty());
-    within().until(() -> forgetful.link().status().connected());
-    within().until(() -> forgetful.unprepared().isPresent());
-    assertThat(write(forgetful).reasons())
+    PoundEndpoint withoutCache = open(Optional.empty());
+    awaitWithTimeout().until(() -> withoutCache.link().status().connected());
+    awaitWithTimeout().until(() -> withoutCache.unprepared().isPresent());
+    assertThat(write(withoutCache).reasons())
         .as("ten are there already, none may be written")
         .isEmpty();
     table.put(new HttpSession(httpKey(0, 0, "new"), 0, Bytes.utf8("127.0.0.1"), 1));
-    assertThat(write(forgetful).reasons()).containsKey(Reason.CONFIGURATION_NEWER_THAN_PROCESS);
+    assertThat(write(withoutCache).reasons()).containsKey(Reason.CONFIGURATION_NEWER_THAN_PROCESS);
   }
 
   @Test
   void disablesServicesAndBackendsAgainAfterPoundRestart() throws Exception {
-    assumeThat(tool(pound)).as("Pound's own tool").isPresent();
+    assumeThat(poundctlFor(pound)).as("Pound's own tool").isPresent();
     PoundEndpoint endpoint = endpoint();
     write(endpoint);
     endpoint.source().start(intake);
     runPoundctl("-b", "0", "0", "1");
     runPoundctl("-s", "0", "1");
-    within().until(() -> endpoint.maintenance().filter(now -> now.length() > 13).isPresent());
+    awaitWithTimeout()
+        .until(() -> endpoint.maintenance().filter(now -> now.length() > 13).isPresent());
     pound.restart();
-    within().until(endpoint.sink()::isUnwritten);
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(endpoint.sink()::isUnwritten);
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(runPoundctl("-X", "-C"))
         .as("a new worker knows nothing of it")
         .doesNotContain("DISABLED");
@@ -262,7 +263,7 @@ abstract class PoundContract {
   }
 
   private String runPoundctl(String... command) throws IOException {
-    PoundctlTool tool = tool(pound).orElseThrow();
+    PoundctlTool tool = poundctlFor(pound).orElseThrow();
     List<String> line =
         new ArrayList<>(List.of(tool.program().toString(), "-c", tool.socket().toString()));
     line.addAll(List.of(command));
@@ -273,17 +274,17 @@ abstract class PoundContract {
   @Test
   void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
     PoundEndpoint endpoint = endpoint();
-    fill(1_000);
+    replicateSessions(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
     endpoint.source().start(intake);
     pound.restart();
-    within().until(() -> intake.replacements.get() == 1);
+    awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     endpoint.source().stop();
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
     endpoint.source().start(intake);
     pound.request(0, 0, key("after"));
-    within().until(() -> table.size() == 1_001);
+    awaitWithTimeout().until(() -> table.size() == 1_001);
     assertThat(intake.deletes).hasValue(0);
     assertThat(intake.replacements).hasValue(1);
   }
@@ -292,7 +293,7 @@ abstract class PoundContract {
   void countsOnlyClientRequestsAsTraffic() throws Exception {
     pound.add(0, 0, key("before"), 1);
     PoundEndpoint endpoint = endpoint();
-    fill(200);
+    replicateSessions(200);
     assertThat(write(endpoint).applied()).isEqualTo(200);
     table.put(
         new HttpSession(
@@ -301,13 +302,13 @@ abstract class PoundContract {
     assertThat(endpoint.source().traffic()).isZero();
     pound.delete(0, 0, key("k0"));
     pound.request(1, 0, key("by-http"));
-    within().until(() -> endpoint.source().traffic() == 1);
+    awaitWithTimeout().until(() -> endpoint.source().traffic() == 1);
   }
 
   @Test
   void refusesSessionsThatWouldCrashPound() throws Exception {
     PoundEndpoint endpoint = endpoint();
-    fill(10);
+    replicateSessions(10);
     long now = System.currentTimeMillis();
     Bytes address = Bytes.utf8("127.0.0.1");
     table.put(new HttpSession(httpKey(0, 300, "x"), 0, address, now));
@@ -323,7 +324,7 @@ abstract class PoundContract {
   @Test
   void detectsPoundThatSendsNoEventsAfterAbruptClose() throws Exception {
     PoundEndpoint endpoint = endpoint();
-    fill(10_000);
+    replicateSessions(10_000);
     assertThat(write(endpoint).applied()).isEqualTo(10_000);
     endpoint.close();
     ByteBuffer request = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
@@ -333,7 +334,7 @@ abstract class PoundContract {
       assertThat(abrupt.read(ByteBuffer.allocate(10))).isPositive();
     }
     PoundEndpoint next = open();
-    within()
+    awaitWithTimeout()
         .untilAsserted(
             () ->
                 assertThat(next.source().status().warnings())
@@ -342,16 +343,17 @@ abstract class PoundContract {
     awaitImpact(next, Readiness.Impact.NOT_REPLICATED);
     pound.restart();
     awaitImpact(next, Readiness.Impact.NONE);
-    within().until(() -> next.link().status().live());
+    awaitWithTimeout().until(() -> next.link().status().live());
     assertThat(next.source().status().warnings()).isEmpty();
     assertThat(write(next).applied()).isEqualTo(10_000);
   }
 
   private Readiness awaitImpact(PoundEndpoint endpoint, Readiness.Impact impact) {
-    return within().until(() -> endpoint.readiness(table).orElseThrow(), r -> r.impact() == impact);
+    return awaitWithTimeout()
+        .until(() -> endpoint.readiness(table).orElseThrow(), r -> r.impact() == impact);
   }
 
-  private void signal(String name) throws Exception {
+  private void sendSignalToPound(String name) throws Exception {
     assertThat(new ProcessBuilder("kill", name, Long.toString(pound.pid())).start().waitFor())
         .isZero();
   }
@@ -360,11 +362,11 @@ abstract class PoundContract {
   void anIdlePoundIsUnavailableWhileItIsStoppedOrDead() throws Exception {
     PoundEndpoint endpoint = endpoint();
     awaitImpact(endpoint, Readiness.Impact.NONE);
-    signal("-STOP");
+    sendSignalToPound("-STOP");
     try {
       assertThat(awaitImpact(endpoint, Readiness.Impact.OUTAGE).reason()).contains("stopped");
     } finally {
-      signal("-CONT");
+      sendSignalToPound("-CONT");
     }
     awaitImpact(endpoint, Readiness.Impact.NONE);
     pound.close();
@@ -378,14 +380,14 @@ abstract class PoundContract {
   @Test
   void eventsResumeAfterAnotherProgramConnectedToTheSocket() throws Exception {
     assumeFalse(mountOptions().contains("noatime"), "needs access times");
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngestingEndpoint();
     awaitImpact(endpoint, Readiness.Impact.NONE);
-    within().until(() -> isOlderThanATick(Files.getLastModifiedTime(pound.socket())));
+    awaitWithTimeout().until(() -> isOlderThanATick(Files.getLastModifiedTime(pound.socket())));
     SocketChannel.open(UnixDomainSocketAddress.of(pound.socket())).close();
-    within().until(() -> endpoint.link().status().connections() == 2);
-    within().until(() -> endpoint.link().status().live());
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
+    awaitWithTimeout().until(() -> endpoint.link().status().live());
     pound.request(0, 0, key("heard"));
-    within().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     awaitImpact(endpoint, Readiness.Impact.NONE);
     assertThat(endpoint.link().status().connections()).isEqualTo(2);
   }
@@ -410,9 +412,9 @@ abstract class PoundContract {
       pound.add(0, 0, key("round" + round), 0);
       endpoint().close();
     }
-    started();
+    startIngestingEndpoint();
     pound.request(0, 0, key("heard"));
-    within().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     assertThat(table.size()).isEqualTo(11);
   }
 }

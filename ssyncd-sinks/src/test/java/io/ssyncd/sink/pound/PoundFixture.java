@@ -88,7 +88,7 @@ abstract class PoundFixture {
     return closeable;
   }
 
-  PoundSimulator pound() throws Exception {
+  PoundSimulator startPound() throws Exception {
     return closeAfterTest(
         PoundSimulator.start(
             Farm.ofSpec(FARM, SPEC),
@@ -120,11 +120,11 @@ abstract class PoundFixture {
   }
 
   /** Creates an endpoint, starts ingest, and waits until the source reports session changes. */
-  PoundEndpoint started() {
-    return started(endpoint());
+  PoundEndpoint startIngest() {
+    return startIngest(endpoint());
   }
 
-  PoundEndpoint started(PoundEndpoint endpoint) {
+  PoundEndpoint startIngest(PoundEndpoint endpoint) {
     awaitLive(endpoint);
     endpoint.source().start(intake);
     awaitWithTimeout().until(((io.ssyncd.source.pound.PoundSource) endpoint.source())::reporting);
@@ -151,12 +151,16 @@ abstract class PoundFixture {
         (nowS.get() - agoS) * 1000);
   }
 
-  static HttpSession asSession(Session there) {
+  static HttpSession asSession(Session simulatorSession) {
     return new HttpSession(
-        new HttpKey(FARM, there.listener(), there.service(), Bytes.of(there.key())),
-        there.backend(),
-        Bytes.utf8(there.content()),
-        there.lastAccess() * 1000);
+        new HttpKey(
+            FARM,
+            simulatorSession.listener(),
+            simulatorSession.service(),
+            Bytes.of(simulatorSession.key())),
+        simulatorSession.backend(),
+        Bytes.utf8(simulatorSession.content()),
+        simulatorSession.lastAccess() * 1000);
   }
 
   /**
@@ -165,9 +169,9 @@ abstract class PoundFixture {
    */
   static Map<HttpKey, HttpSession> sessionsIn(PoundSimulator pound) {
     Map<HttpKey, HttpSession> all = new HashMap<>();
-    for (Session there : pound.sessions()) {
-      if (!there.keyText().startsWith("\u0001ssyncd-canary-")) {
-        HttpSession session = asSession(there);
+    for (Session simulatorSession : pound.sessions()) {
+      if (!simulatorSession.keyText().startsWith("\u0001ssyncd-canary-")) {
+        HttpSession session = asSession(simulatorSession);
         all.put(session.key(), session);
       }
     }

@@ -47,11 +47,13 @@ class PoundMergeTest {
     Service service = new Service("s", SimulatorSessionType.HEADER, "X-User", 300, backends);
     Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
     for (String name : MergingCluster.MEMBERS) {
-      Path where = directory.resolve("p" + name);
+      Path poundDirectory = directory.resolve("p" + name);
       boolean real = RealPound.unavailableReason().isEmpty();
       pounds.put(
           name,
-          real ? PoundProcess.startReal(where, farm) : PoundProcess.startSimulator(where, farm));
+          real
+              ? PoundProcess.startReal(poundDirectory, farm)
+              : PoundProcess.startSimulator(poundDirectory, farm));
       // Replicated sessions identify their listener by port, so the next Pound must use the same
       // port on a different address.
       Farm.Listener listener = pounds.get(name).farm().listeners().get(0);
@@ -90,18 +92,18 @@ class PoundMergeTest {
     }
   }
 
-  private void add(String member, String key, int backend) throws IOException {
+  private void addSession(String member, String key, int backend) throws IOException {
     pounds.get(member).add(0, 0, key.getBytes(ISO_8859_1), backend);
   }
 
-  private void clients(String member, String prefix, int count) throws IOException {
+  private void sendClientRequests(String member, String prefix, int count) throws IOException {
     for (int i = 0; i < count; i++) {
       pounds.get(member).request(0, 0, (prefix + i).getBytes(ISO_8859_1));
     }
   }
 
   /** Returns the backend index of each session in the member's Pound, by session key. */
-  private Map<String, Integer> inPound(String member) throws IOException {
+  private Map<String, Integer> backendsInPound(String member) throws IOException {
     return pounds.get(member).sessions().stream()
         .filter(session -> session.lastAccess() != 1)
         .collect(
@@ -112,7 +114,7 @@ class PoundMergeTest {
    * Returns the backend address of each session in the member's copy of the replicated state, by
    * session key.
    */
-  private Map<String, String> inTable(String member) {
+  private Map<String, String> replicatedBackends(String member) {
     return cluster.records(member).stream()
         .map(HttpSession.class::cast)
         .collect(
@@ -132,22 +134,23 @@ class PoundMergeTest {
   @Test
   void newLeaderReceivesOldLeadersSessionsBeforeVipMoves() throws Exception {
     start(true, Adopt.NEWER);
-    clients("a", "before-", 50);
+    sendClientRequests("a", "before-", 50);
     FutureTask<Void> traffic =
         new FutureTask<>(
             () -> {
-              clients("a", "during-", 300);
+              sendClientRequests("a", "during-", 300);
               return null;
             });
     new Thread(traffic).start();
     cluster.electWithoutVip("b");
     traffic.get(1, TimeUnit.MINUTES);
-    clients("a", "after-", 50);
+    sendClientRequests("a", "after-", 50);
 
-    Map<String, Integer> served = inPound("a");
+    Map<String, Integer> served = backendsInPound("a");
     served.keySet().removeIf(key -> !key.matches("(before|during|after)-.*"));
     assertThat(served).hasSize(400);
-    until("b's Pound has all", () -> inPound("b").entrySet().containsAll(served.entrySet()));
+    until(
+        "b's Pound has all", () -> backendsInPound("b").entrySet().containsAll(served.entrySet()));
     assertThat(cluster.forwardedRecordCount("a")).isPositive();
   }
 
@@ -158,77 +161,83 @@ class PoundMergeTest {
     FutureTask<Void> traffic =
         new FutureTask<>(
             () -> {
-              clients("a", "leader-", 1_000);
+              sendClientRequests("a", "leader-", 1_000);
               return null;
             });
     new Thread(traffic).start();
-    clients("b", "follower-", 1_000);
+    sendClientRequests("b", "follower-", 1_000);
     traffic.get(1, TimeUnit.MINUTES);
 
-    until("all are replicated", () -> inTable("c").size() == 2_000);
+    until("all are replicated", () -> replicatedBackends("c").size() == 2_000);
     for (String name : MergingCluster.MEMBERS) {
-      until(name + " has all", () -> inPound(name).keySet().containsAll(inTable("c").keySet()));
+      until(
+          name + " has all",
+          () -> backendsInPound(name).keySet().containsAll(replicatedBackends("c").keySet()));
     }
   }
 
   @Test
   void keepsReplicatedBackendWhenFollowerWithoutSessionRebalancesClient() throws Exception {
     start(false, Adopt.NEWER);
-    add("a", "established", 0);
-    until("it is replicated", () -> inTable("c").containsKey("established"));
+    addSession("a", "established", 0);
+    until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
     awaitNextSecond();
     cluster.assignVipTo("c");
-    add("c", "established", 1);
-    add("c", "new", 1);
+    addSession("c", "established", 1);
+    addSession("c", "new", 1);
 
-    until("the leader's Pound has the new client", () -> inPound("a").containsKey("new"));
-    assertThat(inPound("a")).containsEntry("established", 0).containsEntry("new", 1);
-    assertThat(inTable("a")).containsEntry("established", "127.0.0.1");
+    until("the leader's Pound has the new client", () -> backendsInPound("a").containsKey("new"));
+    assertThat(backendsInPound("a")).containsEntry("established", 0).containsEntry("new", 1);
+    assertThat(replicatedBackends("a")).containsEntry("established", "127.0.0.1");
   }
 
   @Test
   void newerBackendWinsWhenFollowerAlreadyHadTheSession() throws Exception {
     start(true, Adopt.NEWER);
-    add("a", "moved", 0);
-    until("c has it", () -> inPound("c").containsKey("moved"));
+    addSession("a", "moved", 0);
+    until("c has it", () -> backendsInPound("c").containsKey("moved"));
     awaitNextSecond();
     cluster.assignVipTo("c");
-    add("c", "moved", 1);
+    addSession("c", "moved", 1);
 
-    until("the leader's Pound has the new backend", () -> inPound("a").get("moved") == 1);
-    assertThat(inTable("a")).containsEntry("moved", "127.0.0.2");
+    until("the leader's Pound has the new backend", () -> backendsInPound("a").get("moved") == 1);
+    assertThat(replicatedBackends("a")).containsEntry("moved", "127.0.0.2");
   }
 
   @Test
   void mergeFromFollowerNeitherDeletesNorResurrectsSessions() throws Exception {
     start(true, Adopt.NEWER);
     cluster.assignVipTo("a", "b");
-    add("a", "deleted-on-leader", 0);
-    add("a", "deleted-on-follower", 0);
-    add("a", "stays", 0);
+    addSession("a", "deleted-on-leader", 0);
+    addSession("a", "deleted-on-follower", 0);
+    addSession("a", "stays", 0);
     until(
         "b has them",
-        () -> inPound("b").keySet().containsAll(inTable("b").keySet()) && inTable("b").size() == 3);
+        () ->
+            backendsInPound("b").keySet().containsAll(replicatedBackends("b").keySet())
+                && replicatedBackends("b").size() == 3);
     pounds.get("b").delete(0, 0, "deleted-on-follower".getBytes(ISO_8859_1));
     pounds.get("a").delete(0, 0, "deleted-on-leader".getBytes(ISO_8859_1));
-    until("the deletion is replicated", () -> !inTable("b").containsKey("deleted-on-leader"));
+    until(
+        "the deletion is replicated",
+        () -> !replicatedBackends("b").containsKey("deleted-on-leader"));
 
     assertThat(endpoints.get("b").link().connection().dump(true).proves()).isTrue();
-    add("b", "last", 0);
-    until("later sessions have arrived", () -> inTable("a").containsKey("last"));
-    assertThat(inTable("a")).containsOnlyKeys("deleted-on-follower", "stays", "last");
+    addSession("b", "last", 0);
+    until("later sessions have arrived", () -> replicatedBackends("a").containsKey("last"));
+    assertThat(replicatedBackends("a")).containsOnlyKeys("deleted-on-follower", "stays", "last");
   }
 
   @Test
   void adoptNeverIgnoresFollowerSessions() throws Exception {
     start(true, Adopt.NEVER);
     cluster.assignVipTo("a", "b");
-    add("b", "follower", 0);
+    addSession("b", "follower", 0);
     until("b has seen it", () -> endpoints.get("b").source().traffic() > 0);
-    add("a", "leader", 0);
+    addSession("a", "leader", 0);
 
-    until("later sessions have arrived", () -> inTable("b").containsKey("leader"));
-    assertThat(inTable("a")).containsOnlyKeys("leader");
+    until("later sessions have arrived", () -> replicatedBackends("b").containsKey("leader"));
+    assertThat(replicatedBackends("a")).containsOnlyKeys("leader");
     assertThat(endpoints.get("b").source().supportsStandby()).isFalse();
   }
 }

@@ -23,18 +23,18 @@ import org.junit.jupiter.api.Test;
  * processes.
  */
 class PoundProcessTest extends PoundFixture {
-  private SimulatedPoundProcess process(String... prefix) throws Exception {
+  private SimulatedPoundProcess startPoundProcess(String... prefix) throws Exception {
     return closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get(), prefix));
   }
 
   @Test
   void restoresRestartedPoundWithoutDeletingReplicatedSessions() throws Exception {
-    SimulatedPoundProcess first = process();
-    first.command("traffic 500 k");
-    PoundEndpoint endpoint = started();
+    SimulatedPoundProcess first = startPoundProcess();
+    first.sendCommand("traffic 500 k");
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.asMap().equals(first.sessions()));
     first.kill();
-    SimulatedPoundProcess second = process();
+    SimulatedPoundProcess second = startPoundProcess();
     assertThat(second.pid()).isNotEqualTo(first.pid());
     awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     // Do what the daemon does when Pound has restarted: stop ingest, write all sessions to Pound,
@@ -45,7 +45,7 @@ class PoundProcessTest extends PoundFixture {
     endpoint.source().start(intake);
     assertThat(report.applied()).isEqualTo(500);
     assertThat(second.sessions()).isEqualTo(table.asMap());
-    second.command("request 0/0 after");
+    second.sendCommand("request 0/0 after");
     awaitWithTimeout().until(() -> table.size() == 501);
     assertThat(intake.deletes).hasValue(0);
     assertThat(intake.replacements).hasValue(1);
@@ -53,13 +53,13 @@ class PoundProcessTest extends PoundFixture {
 
   @Test
   void rewritesPoundRestartedBetweenWriteAndIngestStart() throws Exception {
-    SimulatedPoundProcess first = process();
+    SimulatedPoundProcess first = startPoundProcess();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     table.put(session(0, 0, 0, "a", 1));
     write(endpoint);
     first.kill();
-    process();
+    startPoundProcess();
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     endpoint.source().start(intake);
     awaitWithTimeout().until(() -> intake.replacements.get() == 1);
@@ -68,13 +68,13 @@ class PoundProcessTest extends PoundFixture {
 
   @Test
   void writeFailsWhenPoundDiesAndRetrySucceeds() throws Exception {
-    SimulatedPoundProcess first = process();
+    SimulatedPoundProcess first = startPoundProcess();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     for (int i = 0; i < 2_000; i++) {
       table.put(session(0, 0, i % 2, "k" + i, 1));
     }
-    first.command("stall");
+    first.sendCommand("stall");
     Thread killer =
         new Thread(
             () -> {
@@ -87,7 +87,7 @@ class PoundProcessTest extends PoundFixture {
     killer.start();
     assertThatThrownBy(() -> write(endpoint)).isInstanceOf(IOException.class);
     killer.join();
-    SimulatedPoundProcess second = process();
+    SimulatedPoundProcess second = startPoundProcess();
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(2_000);
     assertThat(second.sessions()).isEqualTo(table.asMap());
@@ -100,7 +100,7 @@ class PoundProcessTest extends PoundFixture {
     String[] nobody = {"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"};
     assumeThat(canReadClasses(nobody)).as("nobody may read this checkout").isTrue();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
-    SimulatedPoundProcess squatter = process(nobody);
+    SimulatedPoundProcess untrustedPound = startPoundProcess(nobody);
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout()
         .untilAsserted(
@@ -108,14 +108,14 @@ class PoundProcessTest extends PoundFixture {
                 assertThat(endpoint.source().status().warnings())
                     .extracting("code")
                     .contains("pound-peer-refused"));
-    assertThat(squatter.command("stats")).contains("dumps=0").contains("writes=0");
+    assertThat(untrustedPound.sendCommand("stats")).contains("dumps=0").contains("writes=0");
     endpoint.close();
     PoundEndpoint configured = endpoint(config().withUser(Optional.of("nobody")));
     awaitWithTimeout().until(() -> configured.link().status().connected());
     configured.close();
     Files.writeString(cfg, "User \"nobody\"\n" + Files.readString(cfg));
-    PoundEndpoint byItsFile = endpoint();
-    awaitWithTimeout().until(() -> byItsFile.link().status().connected());
+    PoundEndpoint withUserFromPoundConfig = endpoint();
+    awaitWithTimeout().until(() -> withUserFromPoundConfig.link().status().connected());
   }
 
   /**
@@ -130,17 +130,17 @@ class PoundProcessTest extends PoundFixture {
 
   @Test
   void receivesEventsAfterCleanReconnect() throws Exception {
-    SimulatedPoundProcess pound = process();
+    SimulatedPoundProcess pound = startPoundProcess();
     for (int round = 1; round <= 5; round++) {
-      pound.command("rate 2000 1 r" + round + "-");
+      pound.sendCommand("rate 2000 1 r" + round + "-");
       PoundEndpoint endpoint = new PoundEndpoint(config(), Optional.of(cfg));
       awaitLive(endpoint);
       endpoint.close();
-      pound.command("wait");
-      assertThat(pound.command("stats")).as("round " + round).contains("deaf=false");
+      pound.sendCommand("wait");
+      assertThat(pound.sendCommand("stats")).as("round " + round).contains("deaf=false");
     }
-    PoundEndpoint last = started();
-    pound.command("request 0/0 heard");
+    PoundEndpoint last = startIngest();
+    pound.sendCommand("request 0/0 heard");
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     assertThat(last.link().status().live()).isTrue();
   }
@@ -160,6 +160,6 @@ class PoundProcessTest extends PoundFixture {
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     table.put(session(0, 0, 0, "a", 1));
     assertThat(write(endpoint).reasons()).isEqualTo(Map.of(Reason.NO_CONFIGURATION, 1L));
-    assertThat(two.alive()).isTrue();
+    assertThat(two.isAlive()).isTrue();
   }
 }

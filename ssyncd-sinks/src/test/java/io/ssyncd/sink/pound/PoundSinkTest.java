@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 class PoundSinkTest extends PoundFixture {
   @Test
   void writesTenThousandSessionsExactlyAndReportsAll() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
@@ -46,17 +46,18 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void standbySyncRequestsOneDumpPerWriteAndNoneWhenIdle() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     long before = pound.stats().dumps();
-    WriteOrder routine = new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
+    WriteOrder standbySyncOrder =
+        new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
     for (int i = 1; i <= 5; i++) {
       commit(endpoint, session(0, 0, 0, "k" + i, 1));
-      assertThat(endpoint.sink().write(routine).get(0).applied()).isEqualTo(1);
+      assertThat(endpoint.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(1);
       assertThat(pound.stats().dumps()).isEqualTo(before + i);
     }
-    assertThat(endpoint.sink().write(routine).get(0).unchanged()).isEqualTo(5);
+    assertThat(endpoint.sink().write(standbySyncOrder).get(0).unchanged()).isEqualTo(5);
     assertThat(pound.stats().dumps()).isEqualTo(before + 5);
     assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
   }
@@ -67,7 +68,7 @@ class PoundSinkTest extends PoundFixture {
    */
   @Test
   void smallStandbySyncIntoLargeTableRequestsNoDump() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
@@ -99,7 +100,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void standbyPoundThatLostManySessionsCountsAsEmptiedUntilRewritten() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     int count = 2_000;
@@ -121,7 +122,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void promotionWritesOnlyChangesAndVerifiesAfterwards() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
@@ -145,7 +146,7 @@ class PoundSinkTest extends PoundFixture {
    */
   @Test
   void standbySyncDefersSmallTimestampChangesButWritesLargeOnes() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
@@ -170,23 +171,25 @@ class PoundSinkTest extends PoundFixture {
    */
   @Test
   void standbySyncAfterInterruptedWriteKeepsNewerLocalSessions() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
-    WriteOrder brokenOff =
+    WriteOrder interruptedOrder =
         new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 3, true);
-    assertThatThrownBy(() -> endpoint.sink().write(brokenOff)).hasMessageContaining("were sent");
+    assertThatThrownBy(() -> endpoint.sink().write(interruptedOrder))
+        .hasMessageContaining("were sent");
     awaitWithTimeout().until(() -> !sessionsIn(pound).isEmpty());
     pound.add(0, 0, key("used-since"), 1);
     table.put(session(0, 0, 0, "used-since", 7));
 
-    WriteOrder routine = new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
-    assertThatThrownBy(() -> endpoint.sink().write(routine))
+    WriteOrder standbySyncOrder =
+        new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
+    assertThatThrownBy(() -> endpoint.sink().write(standbySyncOrder))
         .isInstanceOf(FencedException.class)
         .hasMessageContaining("interrupted write");
-    ScopeReport report = endpoint.sink().write(routine).get(0);
+    ScopeReport report = endpoint.sink().write(standbySyncOrder).get(0);
 
     assertThat(report.applied() + report.unchanged()).isEqualTo(MANY + 1);
     assertThat(report.unchanged()).as("those that had gone in, and the used one").isPositive();
@@ -195,27 +198,29 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void writesMostRecentlyUsedSessionsFirst() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
-    WriteOrder brokenOff =
+    WriteOrder interruptedOrder =
         new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 4);
-    assertThatThrownBy(() -> endpoint.sink().write(brokenOff)).hasMessageContaining("were sent");
+    assertThatThrownBy(() -> endpoint.sink().write(interruptedOrder))
+        .hasMessageContaining("were sent");
     awaitWithTimeout().until(() -> pound.stats().writes() > 1000);
-    Set<HttpKey> held = sessionsIn(pound).keySet();
-    assertThat(held).hasSizeLessThan(MANY);
+    Set<HttpKey> writtenKeys = sessionsIn(pound).keySet();
+    assertThat(writtenKeys).hasSizeLessThan(MANY);
     Map<SessionKey, SessionRecord> all = table.asMap();
-    long oldestHeld = held.stream().mapToLong(key -> all.get(key).usedMs()).min().orElseThrow();
+    long oldestWrittenMs =
+        writtenKeys.stream().mapToLong(key -> all.get(key).usedMs()).min().orElseThrow();
     assertThat(all.entrySet())
-        .filteredOn(each -> !held.contains(each.getKey()))
-        .allMatch(each -> each.getValue().usedMs() <= oldestHeld);
+        .filteredOn(each -> !writtenKeys.contains(each.getKey()))
+        .allMatch(each -> each.getValue().usedMs() <= oldestWrittenMs);
   }
 
   @Test
   void writesBinaryKeysUpToMaximumLength() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     byte[] all = new byte[254];
@@ -232,7 +237,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void writesOnlyMissingOrOlderSessions() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("same"), 0);
     pound.add(0, 0, key("newer-there"), 1);
     pound.add(0, 0, key("other-backend"), 1);
@@ -248,15 +253,15 @@ class PoundSinkTest extends PoundFixture {
     assertThat(report.unchanged()).isEqualTo(2);
     assertThat(report.extra()).isEqualTo(1);
     assertThat(report.removed()).isZero();
-    Map<HttpKey, HttpSession> there = sessionsIn(pound);
-    assertThat(there.get(httpKey(0, 0, "newer-there")).backend()).isEqualTo(1);
-    assertThat(there.get(httpKey(0, 0, "other-backend")).backend()).isZero();
-    assertThat(there).containsKey(httpKey(0, 0, "extra")).containsKey(httpKey(0, 0, "missing"));
+    Map<HttpKey, HttpSession> inPound = sessionsIn(pound);
+    assertThat(inPound.get(httpKey(0, 0, "newer-there")).backend()).isEqualTo(1);
+    assertThat(inPound.get(httpKey(0, 0, "other-backend")).backend()).isZero();
+    assertThat(inPound).containsKey(httpKey(0, 0, "extra")).containsKey(httpKey(0, 0, "missing"));
   }
 
   @Test
   void refusesInvalidSessionsWithReasonsWithoutCrashingPound() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     table.put(session(0, 0, 0, "good", 1));
@@ -286,7 +291,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void dryRunReportsPlannedWritesAndChangesNothing() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     long writes = pound.stats().writes();
@@ -308,7 +313,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void refusesAllWritesWithoutPoundConfiguration() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("there"), 0);
     PoundEndpoint endpoint =
         closeAfterTest(new PoundEndpoint(config(), Optional.of(directory.resolve("nowhere.cfg"))));
@@ -324,7 +329,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void stillWritesAfterCommentOnlyConfigChange() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     Files.writeString(cfg, "# deployed again\n" + Files.readString(cfg));
@@ -337,7 +342,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void usesRunningConfigAndReportsSessionsThatNewConfigWouldRefuse() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     Files.writeString(cfg, PoundCfgWriter.write(Farm.ofSpec(FARM, "1x300,2x300/2x60")));
@@ -353,7 +358,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void refusesWritesWhenConfigFileIsNewerThanPoundProcess() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("there"), 0);
     // Rewriting the configuration file above made it newer than the Pound process.
     Files.writeString(cfg, Files.readString(cfg));
@@ -371,7 +376,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void warnsAboutInvalidConfigFileAndUsesRunningConfig() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     Files.writeString(cfg, "ListenHTTP\n");
@@ -383,7 +388,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void fencingStopsWriteAndReportsProgress() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();
@@ -401,7 +406,7 @@ class PoundSinkTest extends PoundFixture {
 
   @Test
   void interruptStopsWrite() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     replicateManySessions();

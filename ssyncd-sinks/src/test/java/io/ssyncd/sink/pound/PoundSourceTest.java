@@ -24,9 +24,9 @@ import org.junit.jupiter.api.Test;
 class PoundSourceTest extends PoundFixture {
   @Test
   void dumpAndLiveEventsReachTheTable() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.generateTraffic(100, "before");
-    started();
+    startIngest();
     awaitReplicated(pound);
     pound.generateTraffic(100, "after");
     pound.add(1, 0, key("by-hand"), 1);
@@ -47,7 +47,7 @@ class PoundSourceTest extends PoundFixture {
             PoundSimulator.start(
                 farm, directory, new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
     pound.generateTraffic(10, "before");
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "more", 10));
 
@@ -58,8 +58,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void sessionOfSecondServiceDoesNotDeleteOtherServicesSessions() throws Exception {
-    PoundSimulator pound = pound();
-    started();
+    PoundSimulator pound = startPound();
+    startIngest();
     for (int i = 0; i < 30; i++) {
       pound.request(0, 0, key("a" + i));
     }
@@ -70,13 +70,13 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void newerOfLocalAndReplicatedSessionWins() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     table.put(session(0, 0, 0, "a", 10));
     table.put(session(0, 0, 0, "b", -5));
     table.put(session(0, 0, 0, "absent", 10));
-    started();
+    startIngest();
     awaitWithTimeout()
         .untilAsserted(
             () ->
@@ -88,8 +88,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void throttlesRefreshesToOnePerTwentiethOfTtl() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     HttpKey key = httpKey(0, 0, "a");
     pound.request(0, 0, key("a"));
     awaitReplicated(pound);
@@ -110,8 +110,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void replicatesBackendChangeImmediately() throws Exception {
-    PoundSimulator pound = pound();
-    started();
+    PoundSimulator pound = startPound();
+    startIngest();
     pound.add(0, 0, key("a"), 0);
     awaitReplicated(pound);
     pound.add(0, 0, key("a"), 1);
@@ -120,8 +120,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void replicatesDeletionOfExpiredSessionImmediately() throws Exception {
-    PoundSimulator pound = pound();
-    started();
+    PoundSimulator pound = startPound();
+    startIngest();
     pound.request(0, 0, key("a"));
     pound.request(1, 0, key("b"));
     awaitReplicated(pound);
@@ -133,8 +133,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void delaysDeletionOfUnexpiredSession() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -150,8 +150,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void cancelsDelayedDeletionWhenSessionReappears() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -168,8 +168,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void discardsDelayedDeletionsWhenAllBackendsOfServiceDie() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     for (int i = 0; i < 40; i++) {
       pound.add(0, 0, key("a" + i), i % 2);
       pound.add(0, 1, key("b" + i), i % 2);
@@ -189,8 +189,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void discardsDelayedDeletionsWhenSourceStops() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     pound.request(0, 0, key("a"));
     pound.request(0, 0, key("b"));
     awaitReplicated(pound);
@@ -207,8 +207,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void stoppedSourceReplicatesNothing() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     endpoint.source().stop();
     pound.request(0, 0, key("a"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
@@ -217,8 +217,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void expiresOrphanedSessionAfterTtlPlusGracePeriod() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     pound.request(0, 0, key("used"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 300 + 15 + 180));
@@ -242,26 +242,26 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void ignoresTtlFromConfigFileThatPoundHasNotLoaded() throws Exception {
     Files.setLastModifiedTime(cfg, FileTime.from(Instant.now().plusSeconds(1)));
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.request(0, 0, key("idle"));
     nowS.addAndGet(100_000);
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     endpoint.source().start(intake);
     awaitReplicated(pound);
-    HttpSession lately = session(0, 1, 0, "of another Pound", 86_000);
-    table.put(lately);
+    HttpSession recentSession = session(0, 1, 0, "of another Pound", 86_000);
+    table.put(recentSession);
     table.put(session(0, 1, 0, "of another Pound, long ago", 100_000));
 
     ((PoundSource) endpoint.source()).expire();
 
-    assertThat(table.asMap()).containsOnlyKeys(httpKey(0, 0, "idle"), lately.key());
+    assertThat(table.asMap()).containsOnlyKeys(httpKey(0, 0, "idle"), recentSession.key());
   }
 
   @Test
   void ignoresAddEventOlderThanTtl() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     pound.sendAddEvent(session(0, 0, 0, "ghost", 301));
     pound.add(session(0, 0, 0, "a", 0));
     awaitWithTimeout().until(() -> table.size() == 1);
@@ -276,7 +276,7 @@ class PoundSourceTest extends PoundFixture {
       pound.put(session(0, 0, i % 2, "k" + i, 5));
     }
     table.put(session(0, 1, 0, "never-held-there", 5));
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 11);
     pound.removeSilently(httpKey(0, 0, "k3"));
     pound.put(session(0, 0, 1, "new", 1));
@@ -318,10 +318,10 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void anEmptyDumpOfTheSameProcessDeletesNothing() throws Exception {
-    PoundSimulator pound = pound();
+  void emptyDumpFromSamePoundProcessDeletesNoSessions() throws Exception {
+    PoundSimulator pound = startPound();
     pound.generateTraffic(100, "k");
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitReplicated(pound);
     pound.restartWorker();
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
@@ -335,8 +335,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void keepsReadingWhileIngestQueueIsFullAndResyncsLater() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started(endpoint(config().withDeleteHold(Duration.ofSeconds(20))));
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest(endpoint(config().withDeleteHold(Duration.ofSeconds(20))));
     pound.generateTraffic(50, "early");
     awaitReplicated(pound);
     intake.full = true;
@@ -355,8 +355,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void countsAndWarnsAboutSessionsBeyondLimit() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started(endpoint(config().withMaxSessions(10)));
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest(endpoint(config().withMaxSessions(10)));
     pound.generateTraffic(25, "k");
     awaitWithTimeout().until(() -> endpoint.link().status().overflows() == 15);
     assertThat(table.size()).isEqualTo(10);
@@ -368,11 +368,11 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void readsFragmentedFrames() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
-    pound.fragment = 1;
+    pound.fragmentBytes = 1;
     for (int i = 0; i < 50; i++) {
       pound.put(session(0, 0, i % 2, "k" + i, 5));
     }
-    started();
+    startIngest();
     pound.add(session(0, 1, 0, "live", 0));
     awaitWithTimeout().until(() -> table.size() == 51);
   }
@@ -383,7 +383,7 @@ class PoundSourceTest extends PoundFixture {
     for (int i = 0; i < 10; i++) {
       pound.put(session(0, 0, i % 2, "k" + i, 5));
     }
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 10);
     pound.put(session(0, 0, 0, "untold", 0));
     pound.send("no frame at all".getBytes(StandardCharsets.US_ASCII));
@@ -399,7 +399,7 @@ class PoundSourceTest extends PoundFixture {
   void detectsPoundThatSendsNoEventsAndDeletesNothing() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "a", 5));
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
     pound.ignoresDumpRequests = true;
     pound.dropConnections();
@@ -421,7 +421,7 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void ingestsSessionsWithoutPoundConfiguration() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.generateTraffic(10, "k");
     PoundLinkConfig config = config();
     PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config, Optional.empty()));
@@ -443,12 +443,12 @@ class PoundSourceTest extends PoundFixture {
    */
   @Test
   void adoptNeverIgnoresExistingSessionsUntilTheyAreUsed() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("unknown"), 0);
     pound.add(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
     final HttpSession known = (HttpSession) table.get(httpKey(0, 0, "newer"));
-    PoundEndpoint endpoint = started(endpoint(config().withAdopt(Adopt.NEVER)));
+    PoundEndpoint endpoint = startIngest(endpoint(config().withAdopt(Adopt.NEVER)));
 
     awaitWithTimeout().until(() -> endpoint.source().notAdopted() == 2);
     assertThat(table.asMap().values()).containsExactly(known);
@@ -474,12 +474,12 @@ class PoundSourceTest extends PoundFixture {
    */
   @Test
   void doesNotAdoptPurgedSessionsUntilTheyAreUsed() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("purged"), 0);
     pound.add(0, 0, key("used since"), 0);
     table.dropped.put(httpKey(0, 0, "purged"), nowS.get() * 1000L);
     table.dropped.put(httpKey(0, 0, "used since"), nowS.get() * 1000L - 60_000);
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "used since")) != null);
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
@@ -494,8 +494,8 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void doesNotThrottleFirstRefreshOfPurgedSession() throws Exception {
-    PoundSimulator pound = pound();
-    PoundEndpoint endpoint = started();
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest();
     HttpKey purged = httpKey(0, 0, "purged");
     pound.request(0, 0, key("purged"));
     awaitReplicated(pound);
@@ -511,12 +511,12 @@ class PoundSourceTest extends PoundFixture {
 
   @Test
   void adoptsUnknownOrNewerLocalSessionsByDefault() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     pound.add(0, 0, key("unknown"), 0);
     pound.add(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
     table.put(session(0, 0, 0, "only-here", 50));
-    PoundEndpoint endpoint = started();
+    PoundEndpoint endpoint = startIngest();
 
     awaitWithTimeout().until(() -> table.size() == 3);
     awaitWithTimeout()

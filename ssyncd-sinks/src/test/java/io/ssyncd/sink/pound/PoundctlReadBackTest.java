@@ -50,7 +50,7 @@ class PoundctlReadBackTest extends PoundFixture {
 
   @Test
   void countsSessionsListedByPoundctlAsApplied() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint =
         endpoint(
             "<session index=\"0\" key=\"a\" backend=\"0\" />\n"
@@ -68,7 +68,7 @@ class PoundctlReadBackTest extends PoundFixture {
 
   @Test
   void reportsMismatchWhenPoundctlOmitsSessionOrListsOtherBackend() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint endpoint = endpoint("<session index=\"0\" key=\"moved\" backend=\"1\" />\n");
     table.put(session(0, 0, 0, "moved", 1));
     table.put(session(0, 0, 0, "missing", 1));
@@ -83,7 +83,7 @@ class PoundctlReadBackTest extends PoundFixture {
   /** The poundctl of Pound 2.8a.15 cannot list long session keys. */
   @Test
   void verifiesKeysTooLongForPoundctlWithDump() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint endpoint = endpoint("");
     HttpKey key = new HttpKey(FARM, 0, 0, Bytes.utf8("k".repeat(200)));
     table.put(new HttpSession(key, 0, Bytes.utf8("10.1.1.1"), nowS.get() * 1000));
@@ -92,7 +92,7 @@ class PoundctlReadBackTest extends PoundFixture {
 
   @Test
   void fallsBackToDumpAndWarnsWhenPoundctlFails() throws Exception {
-    pound();
+    startPound();
     PoundEndpoint endpoint = open(directory.resolve("none"));
     table.put(session(0, 0, 0, "a", 1));
     ScopeReport report = write(endpoint);
@@ -103,7 +103,7 @@ class PoundctlReadBackTest extends PoundFixture {
 
   @Test
   void warnsOnlyWhilePoundctlIsNotExecutable() throws Exception {
-    pound();
+    startPound();
     Path program = directory.resolve("late");
     PoundEndpoint endpoint = open(program);
     PoundSink sink = (PoundSink) endpoint.sink();

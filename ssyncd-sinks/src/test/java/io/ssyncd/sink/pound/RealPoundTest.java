@@ -29,7 +29,7 @@ class RealPoundTest extends PoundContract {
    * control socket that {@link RealPound} configures.
    */
   @Override
-  Optional<PoundctlTool> tool(PoundProcess of) {
+  Optional<PoundctlTool> poundctlFor(PoundProcess of) {
     return Optional.ofNullable(System.getenv("SSYNCD_POUNDCTL"))
         .filter(program -> !program.isBlank())
         .map(

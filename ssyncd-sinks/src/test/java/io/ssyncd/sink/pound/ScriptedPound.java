@@ -47,7 +47,7 @@ final class ScriptedPound implements AutoCloseable {
    */
   volatile @Nullable HttpSession endlesslyRepeatedSession;
 
-  volatile int fragment = Integer.MAX_VALUE;
+  volatile int fragmentBytes = Integer.MAX_VALUE;
   final AtomicInteger requests = new AtomicInteger();
 
   ScriptedPound(Path directory) throws IOException {
@@ -55,10 +55,10 @@ final class ScriptedPound implements AutoCloseable {
     Files.deleteIfExists(path);
     server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(path), 2);
-    thread(this::accept);
+    startDaemonThread(this::accept);
   }
 
-  private static void thread(Runnable run) {
+  private static void startDaemonThread(Runnable run) {
     Thread thread = new Thread(run, "scripted-pound");
     thread.setDaemon(true);
     thread.start();
@@ -70,7 +70,7 @@ final class ScriptedPound implements AutoCloseable {
         SocketChannel connection = server.accept();
         connections.add(connection);
         current = connection;
-        thread(() -> serve(connection));
+        startDaemonThread(() -> serve(connection));
       }
     } catch (IOException e) {
       // The server socket was closed, so stop accepting connections.
@@ -86,7 +86,7 @@ final class ScriptedPound implements AutoCloseable {
         sendAddEvent(again);
       }
       while (true) {
-        handle(in);
+        handleRequest(in);
       }
     } catch (EOFException e) {
       connections.remove(connection);
@@ -95,21 +95,21 @@ final class ScriptedPound implements AutoCloseable {
     }
   }
 
-  private void handle(DataInputStream in) throws IOException {
+  private void handleRequest(DataInputStream in) throws IOException {
     in.skipNBytes(5);
     int action = in.readUnsignedByte();
     in.skipNBytes(in.readUnsignedByte());
     if (action == 1) {
       requests.incrementAndGet();
-      dump();
+      sendDump();
       return;
     }
     long listener = Integer.toUnsignedLong(Integer.reverseBytes(in.readInt()));
     long service = Integer.toUnsignedLong(Integer.reverseBytes(in.readInt()));
     long backend = Integer.toUnsignedLong(Integer.reverseBytes(in.readInt()));
-    Bytes key = text(in);
+    Bytes key = readString(in);
     if (action == WRITE) {
-      Bytes address = text(in);
+      Bytes address = readString(in);
       long seconds = Long.reverseBytes(in.readLong());
       if (!dropsWrites) {
         put(
@@ -122,16 +122,16 @@ final class ScriptedPound implements AutoCloseable {
   /**
    * Reads a length-prefixed string whose length includes the terminating NUL, and strips the NUL.
    */
-  private static Bytes text(DataInputStream in) throws IOException {
+  private static Bytes readString(DataInputStream in) throws IOException {
     byte[] bytes = new byte[in.readUnsignedByte()];
     in.readFully(bytes);
     return Bytes.of(bytes, 0, Math.max(0, bytes.length - 1));
   }
 
-  private synchronized void dump() throws IOException {
+  private synchronized void sendDump() throws IOException {
     if (!ignoresDumpRequests) {
       for (HttpSession session : sessions.values()) {
-        send(frame(ADD, session));
+        send(encodeFrame(ADD, session));
       }
     }
   }
@@ -148,22 +148,22 @@ final class ScriptedPound implements AutoCloseable {
 
   synchronized void add(HttpSession session) throws IOException {
     put(session);
-    send(frame(ADD, session));
+    send(encodeFrame(ADD, session));
   }
 
   synchronized void update(HttpSession session) throws IOException {
     put(session);
-    send(frame(UPDATE, session));
+    send(encodeFrame(UPDATE, session));
   }
 
   synchronized void delete(HttpSession session) throws IOException {
     removeSilently(session.key());
-    send(frame(DELETE, session));
+    send(encodeFrame(DELETE, session));
   }
 
   /** Sends an add event without storing the session. */
   void sendAddEvent(HttpSession session) throws IOException {
-    send(frame(ADD, session));
+    send(encodeFrame(ADD, session));
   }
 
   void send(byte[] bytes) throws IOException {
@@ -171,12 +171,12 @@ final class ScriptedPound implements AutoCloseable {
     if (to == null) {
       throw new IOException("nobody is connected");
     }
-    for (int at = 0; at < bytes.length; at += fragment) {
-      ByteBuffer piece = ByteBuffer.wrap(bytes, at, Math.min(fragment, bytes.length - at));
+    for (int at = 0; at < bytes.length; at += fragmentBytes) {
+      ByteBuffer piece = ByteBuffer.wrap(bytes, at, Math.min(fragmentBytes, bytes.length - at));
       while (piece.hasRemaining()) {
         to.write(piece);
       }
-      if (fragment == Integer.MAX_VALUE) {
+      if (fragmentBytes == Integer.MAX_VALUE) {
         return;
       }
     }
@@ -189,7 +189,7 @@ final class ScriptedPound implements AutoCloseable {
     }
   }
 
-  private static byte[] frame(int action, HttpSession session) {
+  private static byte[] encodeFrame(int action, HttpSession session) {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.writeBytes(new byte[] {(byte) 0xef, (byte) 0xab, 6, 5, 0, (byte) action, 2, 'f', '1'});
     ByteBuffer ids = ByteBuffer.allocate(12).order(ByteOrder.LITTLE_ENDIAN);

@@ -51,7 +51,7 @@ final class SimulatedPoundProcess implements AutoCloseable {
    * Sends a command to the simulator and returns the one-line response without the leading {@code
    * ok}.
    */
-  String command(String command) throws IOException {
+  String sendCommand(String command) throws IOException {
     in.println(command);
     String line = out.readLine();
     assertThat(line).as(command).startsWith("ok");
@@ -68,8 +68,8 @@ final class SimulatedPoundProcess implements AutoCloseable {
     for (String line = out.readLine(); !line.startsWith("ok"); line = out.readLine()) {
       Session session = Session.parse(line);
       if (!session.keyText().startsWith("\u0001ssyncd-canary-")) {
-        HttpSession there = PoundFixture.asSession(session);
-        all.put(there.key(), there);
+        HttpSession httpSession = PoundFixture.asSession(session);
+        all.put(httpSession.key(), httpSession);
       }
     }
     return all;
@@ -80,7 +80,7 @@ final class SimulatedPoundProcess implements AutoCloseable {
     process.destroyForcibly().waitFor();
   }
 
-  boolean alive() {
+  boolean isAlive() {
     return process.isAlive();
   }
 

@@ -94,7 +94,7 @@ class StuckPoundTest extends PoundFixture {
 
   @Test
   void warnsAboutStalledPoundAndResumesWhenItRecovers() throws Exception {
-    PoundSimulator pound = pound();
+    PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint(config().withAnswerTimeout(Duration.ofMillis(300)));
     awaitLive(endpoint);
     replicateManySessions();
@@ -151,7 +151,7 @@ class StuckPoundTest extends PoundFixture {
                     .extracting("code")
                     .contains("pound-socket-invalid"));
     Files.delete(socket);
-    pound();
+    startPound();
     awaitLive(endpoint);
     assertThat(endpoint.source().status().warnings()).isEmpty();
   }

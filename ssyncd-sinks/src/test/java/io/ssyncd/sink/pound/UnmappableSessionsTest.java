@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 class UnmappableSessionsTest extends PoundFixture {
   private PoundSimulator pound;
   private PoundEndpoint endpoint;
-  private UnmappableSessions misfits;
+  private UnmappableSessions unmappable;
   private Optional<String> sameDigest;
 
   @BeforeEach
@@ -35,48 +35,48 @@ class UnmappableSessionsTest extends PoundFixture {
     FileTime modified = Files.getLastModifiedTime(cfg);
     Files.writeString(cfg, text.replace("Address 10.2.1.1", "Address 10.2.1.1\nDisabled 1"));
     Files.setLastModifiedTime(cfg, modified);
-    pound = pound();
+    pound = startPound();
     endpoint = endpoint();
     awaitLive(endpoint);
-    misfits = new UnmappableSessions(endpoint.link());
+    unmappable = new UnmappableSessions(endpoint.link());
     sameDigest = endpoint.configurationDigest();
-    misfits.learnLeadersDigest(sameDigest);
+    unmappable.setLeaderConfigDigest(sameDigest);
   }
 
-  private Readiness check() {
-    misfits.check(table);
-    return misfits.readiness();
+  private Readiness checkReadiness() {
+    unmappable.scanIfNeeded(table);
+    return unmappable.readiness();
   }
 
   private void apply(Mutation mutation) {
     table.apply(mutation);
-    misfits.onMutationsApplied(List.of(mutation));
+    unmappable.onMutationsApplied(List.of(mutation));
   }
 
   @Test
   void reportsRefusalReasonUntilSessionIsDeleted() {
-    assertThat(check()).isEqualTo(Readiness.READY);
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
     HttpSession moved =
         new HttpSession(httpKey(0, 0, "secret"), 0, Bytes.utf8("10.9.9.9"), nowS.get() * 1000);
     apply(new Mutation.Put(moved));
-    assertThat(check().reason()).contains("address-changed").doesNotContain("secret");
-    assertThat(misfits.warning()).map(Warning::code).contains("sessions-refused");
+    assertThat(checkReadiness().reason()).contains("address-changed").doesNotContain("secret");
+    assertThat(unmappable.warning()).map(Warning::code).contains("sessions-refused");
 
     apply(new Mutation.Delete(moved.key()));
-    assertThat(check()).isEqualTo(Readiness.READY);
-    assertThat(misfits.warning()).isEmpty();
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
+    assertThat(unmappable.warning()).isEmpty();
   }
 
   @Test
   void isNotReadyWhenSessionUsesBackendThatOnlyLeaderHas() {
-    misfits.learnLeadersDigest(Optional.of("another"));
+    unmappable.setLeaderConfigDigest(Optional.of("another"));
     table.put(session(0, 0, 2, "anna", 0));
-    assertThat(check().reason()).contains("unknown-backend");
+    assertThat(checkReadiness().reason()).contains("unknown-backend");
 
-    misfits.learnLeadersDigest(sameDigest);
-    assertThat(check()).as("removed on all members").isEqualTo(Readiness.READY);
-    misfits.learnLeadersDigest(Optional.of("an unrelated later change"));
-    assertThat(check()).isEqualTo(Readiness.READY);
+    unmappable.setLeaderConfigDigest(sameDigest);
+    assertThat(checkReadiness()).as("removed on all members").isEqualTo(Readiness.READY);
+    unmappable.setLeaderConfigDigest(Optional.of("an unrelated later change"));
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
   }
 
   /**
@@ -85,20 +85,20 @@ class UnmappableSessionsTest extends PoundFixture {
    */
   @Test
   void isNotReadyForUnknownBackendUntilThisMemberLeads() {
-    assertThat(check()).isEqualTo(Readiness.READY);
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
     apply(new Mutation.Put(session(0, 0, 2, "anna", 0)));
-    assertThat(check().reason()).contains("unknown-backend");
+    assertThat(checkReadiness().reason()).contains("unknown-backend");
 
-    misfits.learnLeadersDigest(Optional.empty());
-    assertThat(misfits.readiness()).isEqualTo(Readiness.READY);
-    assertThat(check()).isEqualTo(Readiness.READY);
+    unmappable.setLeaderConfigDigest(Optional.empty());
+    assertThat(unmappable.readiness()).isEqualTo(Readiness.READY);
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
   }
 
   @Test
   void isNotReadyWhenSessionUsesLocallyDisabledBackend() {
-    assertThat(check()).isEqualTo(Readiness.READY);
+    assertThat(checkReadiness()).isEqualTo(Readiness.READY);
     apply(new Mutation.Put(session(1, 0, 0, "anna", 0)));
-    assertThat(check().reason()).contains("disables their backend");
+    assertThat(checkReadiness().reason()).contains("disables their backend");
   }
 
   @Test

@@ -40,7 +40,7 @@ class ReadinessPollerTest {
   }
 
   private Readiness start() throws InterruptedException {
-    Readiness first = poller.get(table);
+    Readiness first = poller.latestResult(table);
     begun.acquire();
     return first;
   }
@@ -52,7 +52,7 @@ class ReadinessPollerTest {
   private Readiness completeCheckWith(ReadinessPoller.Check result) throws InterruptedException {
     results.add(result);
     begun.acquire();
-    return poller.get(table);
+    return poller.latestResult(table);
   }
 
   @Test
@@ -85,6 +85,8 @@ class ReadinessPollerTest {
   void aCheckThatHangsIsNotReady() throws Exception {
     poller = poller(Duration.ofMillis(50));
     start();
-    await().untilAsserted(() -> assertThat(poller.get(table).reason()).contains("does not finish"));
+    await()
+        .untilAsserted(
+            () -> assertThat(poller.latestResult(table).reason()).contains("does not finish"));
   }
 }

@@ -31,13 +31,13 @@ final class FakeKernel implements TableFiles {
           + Math.round((System.nanoTime() / 1e9 - 300) * HZ)
           - System.nanoTime() * HZ / 1_000_000_000;
   int capacity = 100;
-  int ring = 32;
+  int maxTimestampsPerRow = 32;
 
   /**
    * The number of upcoming reads that fail with EIO, by table name. The kernel returns EIO when a
    * table is removed during a read.
    */
-  final Map<String, Integer> failing = new TreeMap<>();
+  final Map<String, Integer> failingReadsByTable = new TreeMap<>();
 
   /** The maximum number of restore commands that one write applies, for simulating short writes. */
   int linesPerWrite = Integer.MAX_VALUE;
@@ -61,7 +61,7 @@ final class FakeKernel implements TableFiles {
     return base + System.nanoTime() * HZ / 1_000_000_000;
   }
 
-  synchronized void table(String name) {
+  synchronized void createTable(String name) {
     tables.put(name, new LinkedHashMap<>());
   }
 
@@ -76,7 +76,7 @@ final class FakeKernel implements TableFiles {
 
   @Override
   public synchronized Sight sight(String table) throws IOException {
-    Map<RecentAddress, Row> seen = existing(table);
+    Map<RecentAddress, Row> seen = requireTable(table);
     return () -> rows(table) == seen;
   }
 
@@ -89,7 +89,7 @@ final class FakeKernel implements TableFiles {
   }
 
   /** Simulates a packet from the address that arrived {@code ticksAgo} jiffies ago. */
-  synchronized void packet(String table, RecentAddress address, long ticksAgo) {
+  synchronized void simulatePacket(String table, RecentAddress address, long ticksAgo) {
     touch(tables.get(table), address, jiffies() - ticksAgo).ttl = 64;
   }
 
@@ -112,7 +112,7 @@ final class FakeKernel implements TableFiles {
   }
 
   private void trimTimestamps(Row row) {
-    while (row.stamps.size() > ring) {
+    while (row.stamps.size() > maxTimestampsPerRow) {
       row.stamps.remove(0);
     }
   }
@@ -124,11 +124,11 @@ final class FakeKernel implements TableFiles {
 
   @Override
   public synchronized void read(String table, Piece to) throws IOException {
-    if (failing.merge(table, -1, Integer::sum) >= 0) {
+    if (failingReadsByTable.merge(table, -1, Integer::sum) >= 0) {
       throw new IOException("Input/output error");
     }
     StringBuilder text = new StringBuilder();
-    existing(table)
+    requireTable(table)
         .forEach(
             (address, row) -> {
               text.append("src=").append(address).append(" ttl: ").append(row.ttl);
@@ -142,7 +142,7 @@ final class FakeKernel implements TableFiles {
     afterRead.accept(table);
   }
 
-  private Map<RecentAddress, Row> existing(String table) throws NoSuchFileException {
+  private Map<RecentAddress, Row> requireTable(String table) throws NoSuchFileException {
     Map<RecentAddress, Row> rows = tables.get(table);
     if (rows == null) {
       throw new NoSuchFileException(table);
@@ -152,7 +152,7 @@ final class FakeKernel implements TableFiles {
 
   @Override
   public synchronized Commands open(String table) throws IOException {
-    Map<RecentAddress, Row> opened = existing(table);
+    Map<RecentAddress, Row> opened = requireTable(table);
     return new Commands() {
       @Override
       public int write(ByteBuffer buffer) throws IOException {
@@ -174,7 +174,7 @@ final class FakeKernel implements TableFiles {
   }
 
   private synchronized int execute(String table, String text) throws IOException {
-    Map<RecentAddress, Row> rows = existing(table);
+    Map<RecentAddress, Row> rows = requireTable(table);
     switch (text.charAt(0)) {
       case '/' -> {
         commands.add("/");
@@ -184,7 +184,7 @@ final class FakeKernel implements TableFiles {
       case '*' -> {
         return restore(rows, text);
       }
-      default -> throw invalid();
+      default -> throw invalidArgumentError();
     }
     return text.length();
   }
@@ -202,7 +202,7 @@ final class FakeKernel implements TableFiles {
 
   private int restore(Map<RecentAddress, Row> rows, String text) throws IOException {
     if (supportedCommand == RecentWriteFormat.STOCK) {
-      throw invalid();
+      throw invalidArgumentError();
     }
     if (supportedCommand == RecentWriteFormat.LEGACY) {
       restoreLine(rows, text.substring(0, text.length() - 1), false);
@@ -227,13 +227,13 @@ final class FakeKernel implements TableFiles {
   private void restoreLine(Map<RecentAddress, Row> rows, String line, boolean replace)
       throws IOException {
     if (line.contains(":") && supportedCommand == RecentWriteFormat.LEGACY) {
-      throw invalid();
+      throw invalidArgumentError();
     }
     commands.add(line);
     String[] fields = line.substring(1).split(";", -1);
     RecentAddress address = address(fields[0]);
-    if (address.equals(refused)) {
-      throw invalid();
+    if (address.equals(refusedAddress)) {
+      throw invalidArgumentError();
     }
     Row row = replace || !rows.containsKey(address) ? new Row() : rows.get(address);
     if (rows.remove(address) == null) {
@@ -248,13 +248,13 @@ final class FakeKernel implements TableFiles {
   }
 
   /** An address whose restore command fails with EINVAL, or null to accept all addresses. */
-  @org.jspecify.annotations.Nullable RecentAddress refused;
+  @org.jspecify.annotations.Nullable RecentAddress refusedAddress;
 
   static RecentAddress address(String text) throws IOException {
     return RecentAddress.of(io.ssyncd.session.Bytes.of(InetAddress.getByName(text).getAddress()));
   }
 
-  private static IOException invalid() {
+  private static IOException invalidArgumentError() {
     return new IOException("Invalid argument");
   }
 }

@@ -25,7 +25,7 @@ class FullTablesTest extends RecentSinkFixture {
   void writesAndVerifiesHundredThousandEntriesInBatches() throws Exception {
     int many = 100_000;
     Files.writeString(module.resolve("parameters/ip_list_tot"), many + "\n");
-    kernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
     kernel.capacity = many;
     AtomicInteger writes = new AtomicInteger();
     kernel.afterWrite = (table, text) -> writes.addAndGet(table.equals("T") ? 1 : 0);
@@ -48,7 +48,7 @@ class FullTablesTest extends RecentSinkFixture {
       names = {"STOCK", "RESTORE"})
   void writesNewestEntriesOldestFirstWhenTableIsTooSmall(RecentWriteFormat command)
       throws Exception {
-    kernel(command, List.of());
+    setUpKernel(command, List.of());
     for (int i = 0; i < 150; i++) {
       replicateEntry("T", v4(i), 200_000 - 1000L * i);
     }
@@ -75,11 +75,11 @@ class FullTablesTest extends RecentSinkFixture {
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
   void evictsOldRowsOneByOneInsteadOfFlushingFullTable(RecentWriteFormat command) throws Exception {
-    kernel(command, List.of());
+    setUpKernel(command, List.of());
     for (int i = 0; i < 100; i++) {
-      kernel.packet("T", v4(1000 + i), 100L * FakeKernel.HZ - i);
+      kernel.simulatePacket("T", v4(1000 + i), 100L * FakeKernel.HZ - i);
     }
-    kernel.packet("T", v4(1099), 1);
+    kernel.simulatePacket("T", v4(1099), 1);
     for (int i = 0; i < 30; i++) {
       replicateEntry("T", v4(i), 1000);
     }
@@ -97,8 +97,8 @@ class FullTablesTest extends RecentSinkFixture {
 
   @Test
   void keepsNewestTimestampsWhenKernelRingIsTooShort() throws Exception {
-    kernel(RecentWriteFormat.RESTORE, List.of());
-    kernel.ring = 4;
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    kernel.maxTimestampsPerRow = 4;
     replicateEntry("T", v4(1), LongStream.range(0, 10).map(i -> 10_000 - i * 1000).toArray());
 
     ScopeReport report = writeTableT();

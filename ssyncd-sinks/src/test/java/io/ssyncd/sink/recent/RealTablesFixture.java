@@ -34,15 +34,15 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class RealTablesFixture {
   static final String FIRST = "10.9.0.1";
   static final String SECOND = "10.9.0.2";
-  static final String SIX = "fd00:9::1";
+  static final String IPV6_CLIENT = "fd00:9::1";
 
   @TempDir Path rules;
   final List<AutoCloseable> open = new ArrayList<>();
   final TableIntake cluster = new TableIntake();
   NetworkNamespace leader;
   NetworkNamespace follower;
-  RecentEndpoint leading;
-  RecentEndpoint following;
+  RecentEndpoint leaderEndpoint;
+  RecentEndpoint followerEndpoint;
   KernelTables leadersTables;
 
   @BeforeAll
@@ -52,24 +52,24 @@ abstract class RealTablesFixture {
 
   @BeforeEach
   void start() throws Exception {
-    leader = namespace();
-    follower = namespace();
+    leader = createNamespace();
+    follower = createNamespace();
     leadersTables = new KernelTables(config(leader));
-    leading = new RecentEndpoint(leadersTables);
-    following = new RecentEndpoint(config(follower));
-    open.add(leading::close);
-    open.add(following::close);
+    leaderEndpoint = new RecentEndpoint(leadersTables);
+    followerEndpoint = new RecentEndpoint(config(follower));
+    open.add(leaderEndpoint::close);
+    open.add(followerEndpoint::close);
   }
 
-  NetworkNamespace namespace() throws Exception {
-    NetworkNamespace made = NetworkNamespace.create();
-    open.add(made);
-    for (String address : List.of(FIRST, SECOND, SIX)) {
-      made.addAddress(address);
+  NetworkNamespace createNamespace() throws Exception {
+    NetworkNamespace created = NetworkNamespace.create();
+    open.add(created);
+    for (String address : List.of(FIRST, SECOND, IPV6_CLIENT)) {
+      created.addAddress(address);
     }
-    made.createRecentTable("T", false);
-    made.createRecentTable("T6", true);
-    return made;
+    created.createRecentTable("T", false);
+    created.createRecentTable("T6", true);
+    return created;
   }
 
   static RecentConfig config(NetworkNamespace namespace) {
@@ -99,12 +99,12 @@ abstract class RealTablesFixture {
     cluster.apply(new Mutation.Put(new RecentEntry(key(table, address), 64, stamp)));
   }
 
-  static Path table(NetworkNamespace namespace, String table) {
+  static Path tablePath(NetworkNamespace namespace, String table) {
     return namespace.recentTablesDirectory().resolve(table);
   }
 
-  static List<String> rows(NetworkNamespace namespace, String table) throws Exception {
-    return Files.readAllLines(table(namespace, table));
+  static List<String> readRows(NetworkNamespace namespace, String table) throws Exception {
+    return Files.readAllLines(tablePath(namespace, table));
   }
 
   ScopeReport write(RecentEndpoint to, String table) throws Exception {
@@ -129,9 +129,9 @@ abstract class RealTablesFixture {
   }
 
   RecentEndpoint open(KernelTables tables) {
-    RecentEndpoint made = new RecentEndpoint(tables);
-    open.add(made::close);
-    return made;
+    RecentEndpoint created = new RecentEndpoint(tables);
+    open.add(created::close);
+    return created;
   }
 
   static boolean isPutOf(Mutation mutation, String address) {

@@ -28,7 +28,7 @@ class RealTablesTest extends RealTablesFixture {
   void aTableIsEmptyUntilItsFirstRow() throws Exception {
     assertThat(leadersTables.files().isEmpty("T")).isTrue();
     replicateEntry("T", FIRST, 1_000);
-    assertThat(write(leading, "T").applied()).isEqualTo(1);
+    assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
     assertThat(leadersTables.files().isEmpty("T")).isFalse();
   }
 
@@ -37,37 +37,44 @@ class RealTablesTest extends RealTablesFixture {
   void purgeAndClearRemoveRowsFromKernel() throws Exception {
     follower.sendPackets(FIRST, 1);
     follower.sendPackets(SECOND, 1);
-    follower.sendPackets(SIX, 1);
-    await().until(() -> rows(follower, "T").size() + rows(follower, "T6").size() == 3);
-    RecentSink sink = (RecentSink) following.sink();
+    follower.sendPackets(IPV6_CLIENT, 1);
+    await().until(() -> readRows(follower, "T").size() + readRows(follower, "T6").size() == 3);
+    RecentSink sink = (RecentSink) followerEndpoint.sink();
 
-    assertThat(sink.forget(Set.of(key("T", FIRST), key("T6", SIX), key("gone", FIRST))))
+    assertThat(sink.forget(Set.of(key("T", FIRST), key("T6", IPV6_CLIENT), key("gone", FIRST))))
         .isEqualTo(2);
-    assertThat(rows(follower, "T")).singleElement().asString().startsWith("src=" + SECOND + " ");
-    assertThat(rows(follower, "T6")).isEmpty();
+    assertThat(readRows(follower, "T"))
+        .singleElement()
+        .asString()
+        .startsWith("src=" + SECOND + " ");
+    assertThat(readRows(follower, "T6")).isEmpty();
 
     assertThat(sink.clear(Set.of(), name -> {}))
         .containsEntry(Scope.table("T"), 1)
         .containsEntry(Scope.table("T6"), 0);
-    assertThat(rows(follower, "T")).isEmpty();
+    assertThat(readRows(follower, "T")).isEmpty();
   }
 
   @Test
   void replicatesIpv4AndIpv6RowsWithWallClockTimestamps() throws Exception {
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     long before = System.currentTimeMillis();
     leader.sendPackets(FIRST, 3);
-    leader.sendPackets(SIX, 2);
+    leader.sendPackets(IPV6_CLIENT, 2);
     leader.sendPackets(SECOND, 1);
 
-    await().until(() -> replicatedEntry("T", SECOND) != null && replicatedEntry("T6", SIX) != null);
+    await()
+        .until(
+            () ->
+                replicatedEntry("T", SECOND) != null && replicatedEntry("T6", IPV6_CLIENT) != null);
     await()
         .until(
             () ->
                 replicatedEntry("T", FIRST).stamps() == 3
-                    && replicatedEntry("T6", SIX).stamps() == 2);
+                    && replicatedEntry("T6", IPV6_CLIENT).stamps() == 2);
     assertThat(replicatedEntry("T", FIRST).ttl()).isEqualTo(64);
-    for (RecentEntry entry : List.of(replicatedEntry("T", FIRST), replicatedEntry("T6", SIX))) {
+    for (RecentEntry entry :
+        List.of(replicatedEntry("T", FIRST), replicatedEntry("T6", IPV6_CLIENT))) {
       assertThat(entry.stampMs(0)).isBetween(before - 20, System.currentTimeMillis());
       assertThat(entry.lastSeenMs()).isBetween(entry.stampMs(0), System.currentTimeMillis());
     }
@@ -98,9 +105,9 @@ class RealTablesTest extends RealTablesFixture {
     assertThat(replicatedEntry("T", FIRST).lastSeenMs()).isBetween(before - slack, after + slack);
     assertThat(cluster.table().counts()).doesNotContainKey(Scope.table("scratch"));
     assertThat(endpoint.figures())
-        .filteredOn(figure -> figure.name().equals("jiffies_error_seconds"))
+        .filteredOn(metric -> metric.name().equals("jiffies_error_seconds"))
         .singleElement()
-        .satisfies(figure -> assertThat(figure.value()).isBetween(0.0, 0.01));
+        .satisfies(metric -> assertThat(metric.value()).isBetween(0.0, 0.01));
   }
 
   @Test
@@ -123,46 +130,52 @@ class RealTablesTest extends RealTablesFixture {
   @Test
   void detectsChangeAfterTimestampRingWrapsCompletely() throws Exception {
     leader.sendPackets(FIRST, 40);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await()
         .until(
             () ->
                 replicatedEntry("T", FIRST) != null && replicatedEntry("T", FIRST).stamps() == 32);
     RecentEntry before = replicatedEntry("T", FIRST);
-    String row = rows(leader, "T").get(0);
+    String row = readRows(leader, "T").get(0);
     String index = row.replaceAll(".*oldest_pkt: (\\d+) .*", "$1");
 
     leader.sendPackets(FIRST, 32);
-    assertThat(rows(leader, "T").get(0)).contains("oldest_pkt: " + index + " ");
+    assertThat(readRows(leader, "T").get(0)).contains("oldest_pkt: " + index + " ");
     await().until(() -> replicatedEntry("T", FIRST).stampMs(0) > before.lastSeenMs());
     assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(32);
   }
 
   @Test
   void writesLeadersEntriesIntoFollowersKernel() throws Exception {
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     leader.sendPackets(FIRST, 3);
-    leader.sendPackets(SIX, 2);
+    leader.sendPackets(IPV6_CLIENT, 2);
     await()
         .until(
             () -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", FIRST).stamps() == 3);
     await()
         .until(
-            () -> replicatedEntry("T6", SIX) != null && replicatedEntry("T6", SIX).stamps() == 2);
-    leading.source().stop();
+            () ->
+                replicatedEntry("T6", IPV6_CLIENT) != null
+                    && replicatedEntry("T6", IPV6_CLIENT).stamps() == 2);
+    leaderEndpoint.source().stop();
     RecentEntry before = replicatedEntry("T", FIRST);
     cluster.clearOfferedMutations();
 
-    ScopeReport report = write(following, "T");
+    ScopeReport report = write(followerEndpoint, "T");
 
     assertThat(report.applied()).isEqualTo(1);
-    assertThat(rows(follower, "T")).hasSize(1).first().asString().startsWith("src=10.9.0.1 ttl: 0");
-    assertThat(rows(follower, "T6")).hasSize(1).first().asString().startsWith("src=fd00:0009:");
+    assertThat(readRows(follower, "T"))
+        .hasSize(1)
+        .first()
+        .asString()
+        .startsWith("src=10.9.0.1 ttl: 0");
+    assertThat(readRows(follower, "T6")).hasSize(1).first().asString().startsWith("src=fd00:0009:");
     assertThat(report.notes()).anyMatch(note -> note.contains("cannot restore ages"));
 
     // Promote the follower. It must not ingest its own writes, must keep the replicated timestamps,
     // and must append new hits.
-    following.source().start(cluster);
+    followerEndpoint.source().start(cluster);
     follower.sendPackets(SECOND, 1);
     await().until(() -> replicatedEntry("T", SECOND) != null);
     assertThat(cluster.offeredMutations()).hasSize(1);
@@ -176,16 +189,16 @@ class RealTablesTest extends RealTablesFixture {
   @Test
   void leaderDoesNotIngestItsOwnWrites() throws Exception {
     leader.sendPackets(FIRST, 1);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
     replicateEntry("T", "10.8.0.1", 5000);
     cluster.clearOfferedMutations();
 
-    assertThat(write(leading, "T").applied()).isEqualTo(1);
+    assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
     awaitFullPoll();
 
     assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
-    assertThat(rows(leader, "T")).hasSize(3);
+    assertThat(readRows(leader, "T")).hasSize(3);
   }
 
   @Test
@@ -201,53 +214,53 @@ class RealTablesTest extends RealTablesFixture {
     open.add(limited::close);
     replicateEntry("T", "10.8.0.1", 1000);
     replicateEntry("T", FIRST, 1000);
-    long ends = replicatedEntry("T", FIRST).lastSeenMs() + persistence.toMillis();
+    long expiryMs = replicatedEntry("T", FIRST).lastSeenMs() + persistence.toMillis();
 
     assertThat(write(limited, "T").notes()).anyMatch(note -> note.contains(" 3 s after"));
     follower.sendPackets(FIRST, 1);
-    await().until(() -> rows(follower, "T").size() == 1);
+    await().until(() -> readRows(follower, "T").size() == 1);
 
-    assertThat(System.currentTimeMillis()).isGreaterThanOrEqualTo(ends);
-    assertThat(rows(follower, "T")).first().asString().startsWith("src=" + FIRST + " ttl: 64 ");
+    assertThat(System.currentTimeMillis()).isGreaterThanOrEqualTo(expiryMs);
+    assertThat(readRows(follower, "T")).first().asString().startsWith("src=" + FIRST + " ttl: 64 ");
     await().until(() -> limited.queues().get(0).depth() == 0);
-    assertThat(rows(follower, "T")).hasSize(1);
+    assertThat(readRows(follower, "T")).hasSize(1);
   }
 
   @Test
   void keepsNewestEntriesWhenTableIsTooSmall() throws Exception {
-    int room = leadersTables.module().room();
-    for (int i = 0; i < room + 20; i++) {
+    int capacity = leadersTables.module().room();
+    for (int i = 0; i < capacity + 20; i++) {
       replicateEntry("T", "10.7." + i / 250 + "." + i % 250, 1_000_000 - 1000L * i);
     }
 
-    ScopeReport report = write(following, "T");
+    ScopeReport report = write(followerEndpoint, "T");
 
-    assertThat(report.applied()).isEqualTo(room);
+    assertThat(report.applied()).isEqualTo(capacity);
     assertThat(report.reasons()).containsEntry(Reason.TABLE_FULL, 20L);
-    assertThat(report.notes()).anyMatch(note -> note.contains("ip_list_tot is " + room));
-    assertThat(rows(follower, "T"))
-        .hasSize(room)
+    assertThat(report.notes()).anyMatch(note -> note.contains("ip_list_tot is " + capacity));
+    assertThat(readRows(follower, "T"))
+        .hasSize(capacity)
         .noneMatch(row -> row.startsWith("src=10.7.0.19 "));
   }
 
   @Test
   void doesNotFlushFullTableDuringWrite() throws Exception {
-    int room = leadersTables.module().room();
+    int capacity = leadersTables.module().room();
     StringBuilder fill = new StringBuilder();
-    for (int i = 0; i < room; i++) {
+    for (int i = 0; i < capacity; i++) {
       fill.append("echo +10.6.").append(i / 250).append('.').append(i % 250).append(" > ");
-      fill.append(table(follower, "T")).append('\n');
+      fill.append(tablePath(follower, "T")).append('\n');
     }
     follower.run("bash", "-c", fill.toString());
     replicateEntry("T", "10.7.0.1", -5);
     replicateEntry("gone", "10.7.0.1", 5000);
 
-    ScopeReport report = write(following, "T");
+    ScopeReport report = write(followerEndpoint, "T");
 
     assertThat(report.applied()).isEqualTo(1);
     assertThat(report.removed()).isEqualTo(1);
-    assertThat(rows(follower, "T")).hasSize(room);
-    ScopeReport gone = write(following, "gone");
+    assertThat(readRows(follower, "T")).hasSize(capacity);
+    ScopeReport gone = write(followerEndpoint, "gone");
     assertThat(gone.reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
     assertThat(gone.examples()).first().asString().contains("table-missing", "table gone");
   }
@@ -261,9 +274,9 @@ class RealTablesTest extends RealTablesFixture {
     } catch (IOException e) {
       assumeTrue(false, "this kernel counts fewer hits: " + e.getMessage());
     }
-    String path = table(leader, "LONG").toString();
+    String path = tablePath(leader, "LONG").toString();
     leader.run("bash", "-c", "for i in {1..5000}; do echo +198.51.100.7 >$0; done", path);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
 
     await().until(() -> replicatedEntry("LONG", "198.51.100.7") != null);
     assertThat(replicatedEntry("LONG", "198.51.100.7").stamps()).isEqualTo(RecentEntry.MAX_STAMPS);
@@ -272,10 +285,10 @@ class RealTablesTest extends RealTablesFixture {
     await()
         .until(
             () ->
-                leading.source().status().warnings().stream()
+                leaderEndpoint.source().status().warnings().stream()
                     .anyMatch(warning -> warning.code().equals("table-hits")));
 
     leader.run("bash", "-c", "echo -198.51.100.7 >$0", path);
-    await().until(() -> leading.source().status().warnings().isEmpty());
+    await().until(() -> leaderEndpoint.source().status().warnings().isEmpty());
   }
 }

@@ -60,24 +60,25 @@ class RecentMergeTest {
     }
   }
 
-  private boolean has(String member, String client) throws Exception {
-    return RealTablesFixture.rows(hosts.get(member), "T").stream()
+  private boolean hasKernelRow(String member, String client) throws Exception {
+    return RealTablesFixture.readRows(hosts.get(member), "T").stream()
         .anyMatch(row -> row.startsWith("src=" + client + " "));
   }
 
   @Test
   void mergesFollowerTrafficButNotSinkWritesOrDeletions() throws Exception {
     hosts.get("a").sendPackets(CLIENTS.get(0), 1);
-    until("c has the first client", () -> has("c", CLIENTS.get(0)));
+    until("c has the first client", () -> hasKernelRow("c", CLIENTS.get(0)));
     cluster.electWithoutVip("b");
     hosts.get("a").sendPackets(CLIENTS.get(1), 1);
-    until("the leader without the VIP has it", () -> has("b", CLIENTS.get(1)));
-    until("c has it", () -> has("c", CLIENTS.get(1)));
+    until("the leader without the VIP has it", () -> hasKernelRow("b", CLIENTS.get(1)));
+    until("c has it", () -> hasKernelRow("c", CLIENTS.get(1)));
 
     cluster.assignVipTo("b", "c");
-    Files.writeString(RealTablesFixture.table(hosts.get("c"), "T"), "-" + CLIENTS.get(0) + "\n");
+    Files.writeString(
+        RealTablesFixture.tablePath(hosts.get("c"), "T"), "-" + CLIENTS.get(0) + "\n");
     hosts.get("c").sendPackets(CLIENTS.get(2), 1);
-    until("the ingesting leader has it", () -> has("b", CLIENTS.get(2)));
+    until("the ingesting leader has it", () -> hasKernelRow("b", CLIENTS.get(2)));
     until("c has counted it", () -> cluster.forwardedRecordCount("c") > 0);
 
     assertThat(cluster.records("b"))

@@ -31,54 +31,54 @@ class RecentReadinessTest extends RecentSinkFixture {
     check = new RecentReadiness(tables, new IpForwardingSettings(sysctls), () -> nanos);
   }
 
-  private void select(String... globs) {
+  private void configureTableGlobs(String... globs) {
     tables = new KernelTables(tables.config().withTables(List.of(globs)), kernel);
     createCheck();
   }
 
-  private Readiness aSecondLater() throws IOException {
+  private Readiness checkReadinessAfterOneSecond() throws IOException {
     nanos += TimeUnit.SECONDS.toNanos(1);
     return check.run(cluster.table());
   }
 
   @Test
-  void aTableWithEntriesMustExist() throws IOException {
+  void isNotReadyWhenTableWithReplicatedEntriesIsMissing() throws IOException {
     replicateEntry("T", v4(1), 0);
     replicateEntry("U", v4(2), 0);
-    assertThat(aSecondLater().impact()).isEqualTo(Impact.STATE_LOST);
+    assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.STATE_LOST);
     kernel.drop("T");
-    assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
-    kernel.table("T");
-    kernel.table("U");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.OUTAGE);
+    kernel.createTable("T");
+    kernel.createTable("U");
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
   }
 
   @Test
   void lossOfAllTablesIsAnOutageUntilCleared() throws IOException {
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     kernel.drop("T");
-    assertThat(aSecondLater().impact()).isEqualTo(Impact.OUTAGE);
+    assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.OUTAGE);
     check.forgetRemovedTables();
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
   }
 
   @Test
   void requiresTablesConfiguredByExactNameButNotByGlob() throws IOException {
-    select("T", "later*");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
-    select("T", "U");
-    assertThat(aSecondLater().reason()).contains("table U is missing");
+    configureTableGlobs("T", "later*");
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
+    configureTableGlobs("T", "U");
+    assertThat(checkReadinessAfterOneSecond().reason()).contains("table U is missing");
   }
 
   @Test
-  void tablesThatAreLeftOutOrMigratedAreNoProblem() throws IOException {
+  void excludedOrMigratedTablesAreNotReportedAsFaults() throws IOException {
     replicateEntry("U", v4(1), 0);
-    select("T");
-    assertThat(aSecondLater().deliberate()).isTrue();
-    select("*");
+    configureTableGlobs("T");
+    assertThat(checkReadinessAfterOneSecond().deliberate()).isTrue();
+    configureTableGlobs("*");
     tables.takenInElsewhere(scope -> true);
     kernel.drop("T");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
   }
 
   @Test
@@ -86,11 +86,11 @@ class RecentReadinessTest extends RecentSinkFixture {
     for (int i = 0; i < 101; i++) {
       replicateEntry("T", v4(i), i);
     }
-    aSecondLater();
-    aSecondLater();
-    assertThat(aSecondLater().reason()).contains("ip_list_tot");
+    checkReadinessAfterOneSecond();
+    checkReadinessAfterOneSecond();
+    assertThat(checkReadinessAfterOneSecond().reason()).contains("ip_list_tot");
     cluster.apply(new Mutation.Delete(new RecentKey("T", v4(0).toBytes())));
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
   }
 
   @Test
@@ -102,7 +102,7 @@ class RecentReadinessTest extends RecentSinkFixture {
         cluster.apply(new Mutation.Delete(new RecentKey("T", v4(i - 150).toBytes())));
       }
       if (i % 100 == 0) {
-        assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+        assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
       }
     }
   }
@@ -112,15 +112,15 @@ class RecentReadinessTest extends RecentSinkFixture {
     String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     assertThat(check.optionalParts()).as("T is not the table of a farm").isEmpty();
 
-    kernel.table("_web_0x200_sessions");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    kernel.createTable("_web_0x200_sessions");
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     assertThat(check.optionalParts()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
-    assertThat(aSecondLater()).isEqualTo(Readiness.READY);
+    assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     assertThat(check.optionalParts()).containsEntry(part, true);
     check.close();
   }

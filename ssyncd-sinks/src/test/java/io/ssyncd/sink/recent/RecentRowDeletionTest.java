@@ -24,13 +24,13 @@ class RecentRowDeletionTest extends RecentSinkFixture {
       names = {"STOCK", "RESTORE"})
   void removesRestoredRowOfDeletedEntryUnlessPacketRefreshedIt(RecentWriteFormat command)
       throws Exception {
-    kernel(command, List.of());
+    setUpKernel(command, List.of());
     RecentEntry gone = replicateEntry("T", v4(1), 5000);
     RecentEntry seenHere = replicateEntry("T", v4(2), 5000);
     replicateEntry("T", v4(3), 5000);
     writeTableT();
-    kernel.packet("T", v4(2), -60 * FakeKernel.HZ);
-    kernel.packet("T", v4(4), FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(2), -60 * FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(4), FakeKernel.HZ);
     cluster.apply(new Mutation.Delete(gone.key()));
     cluster.apply(new Mutation.Delete(seenHere.key()));
 
@@ -54,12 +54,12 @@ class RecentRowDeletionTest extends RecentSinkFixture {
       names = {"STOCK", "RESTORE"})
   void rewritesRestoredRowWithTooNewTimestampUnlessPacketRefreshedIt(RecentWriteFormat command)
       throws Exception {
-    kernel(command, List.of());
+    setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
       replicateEntry("T", v4(i), 5000);
     }
     writeTableT();
-    kernel.packet("T", v4(2), 0);
+    kernel.simulatePacket("T", v4(2), 0);
     for (int i = 1; i <= 2; i++) {
       replicateEntry("T", v4(i), 35_000);
     }
@@ -84,7 +84,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     boolean[] leaderTerm = {true};
     replicateEntry("T", v4(1), 500);
     replicateEntry("T", v4(2), 500);
-    kernel.packet("T", v4(3), 0);
+    kernel.simulatePacket("T", v4(3), 0);
     replicateEntry("T", v4(3), 500);
     write(() -> leaderTerm[0]);
     assertThat(kernel.rows("T")).hasSize(3);
@@ -102,7 +102,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     write(() -> true);
     assertThat(kernel.rows("T")).as("of another term").hasSize(4);
 
-    kernel.table("T");
+    kernel.createTable("T");
     write(() -> true);
     assertThat(kernel.rows("T")).as("made anew").hasSize(4);
   }
@@ -114,12 +114,12 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @Test
   void removesLocalRowWhoseEntryWasDeletedAfterLastPacket() throws Exception {
     for (int host = 1; host <= 3; host++) {
-      kernel.packet("T", v4(host), FakeKernel.HZ);
+      kernel.simulatePacket("T", v4(host), FakeKernel.HZ);
       replicateEntry("T", v4(host), 1000);
     }
     cluster.apply(new Mutation.Delete(new RecentKey("T", v4(1).toBytes())));
     cluster.apply(new Mutation.Delete(new RecentKey("T", v4(2).toBytes())));
-    kernel.packet("T", v4(2), -60 * FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(2), -60 * FakeKernel.HZ);
 
     ScopeReport report = writeTableT();
 
@@ -130,7 +130,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
 
   @Test
   void rowsUnknownToTheClusterStay() throws Exception {
-    kernel.packet("T", v4(9), 1000);
+    kernel.simulatePacket("T", v4(9), 1000);
     replicateEntry("T", v4(1), 1000);
 
     ScopeReport report = writeTableT();
@@ -150,7 +150,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     for (int i = 0; i < 2; i++) {
       kernel.drop("T");
       assertThat(emptied.findEmptied()).as("while it is gone").isEmpty();
-      kernel.table("T");
+      kernel.createTable("T");
       assertThat(emptied.findEmptied()).containsExactly(Scope.table("T"));
       assertThat(emptied.findEmptied()).as("told already").isEmpty();
       assertThat(writeTableT().applied()).isEqualTo(1);

@@ -46,7 +46,7 @@ class RecentRowExpirySchedulerTest {
   private final Instant begin = Instant.now();
   private final FakeKernel kernel = new FakeKernel(RecentWriteFormat.STOCK);
   @TempDir private Path module;
-  private volatile long laterMs;
+  private volatile long elapsedMs;
   private RecentSink sink;
 
   @BeforeEach
@@ -54,13 +54,13 @@ class RecentRowExpirySchedulerTest {
     Files.createDirectory(module.resolve("parameters"));
     Files.writeString(module.resolve("parameters/ip_list_tot"), "2000\n");
     kernel.capacity = 2000;
-    kernel.table("ssyncd");
-    kernel.table("T");
+    kernel.createTable("ssyncd");
+    kernel.createTable("T");
     sink = newSink("T");
   }
 
   @AfterEach
-  void end() {
+  void tearDown() {
     sink.close();
   }
 
@@ -82,7 +82,7 @@ class RecentRowExpirySchedulerTest {
             config,
             kernel,
             JiffiesClock.of(config, kernel, JiffiesWidth.BITS_64),
-            HostClock.steady(() -> begin.toEpochMilli() + laterMs)));
+            HostClock.steady(() -> begin.toEpochMilli() + elapsedMs)));
   }
 
   private static RecentAddress v4(int host) {
@@ -90,11 +90,11 @@ class RecentRowExpirySchedulerTest {
   }
 
   /**
-   * Adds an entry that expires {@code endsMs} milliseconds after the start of the test to the
-   * replicated state.
+   * Adds an entry that expires {@code expiresAfterMs} milliseconds after the start of the test to
+   * the replicated state.
    */
-  private void replicateEntry(RecentAddress address, long endsMs) {
-    long stamp = begin.toEpochMilli() + endsMs - PERSISTENCE_MS;
+  private void replicateEntry(RecentAddress address, long expiresAfterMs) {
+    long stamp = begin.toEpochMilli() + expiresAfterMs - PERSISTENCE_MS;
     RecentKey key = new RecentKey("T", address.toBytes());
     cluster.apply(new Mutation.Put(new RecentEntry(key, 63, stamp)));
   }
@@ -109,9 +109,9 @@ class RecentRowExpirySchedulerTest {
         .get(0);
   }
 
-  private Set<RecentAddress> rowsAt(long ms) throws Exception {
-    laterMs = ms;
-    sink.removals().sweep();
+  private Set<RecentAddress> rowsAfterSweepAt(long ms) throws Exception {
+    elapsedMs = ms;
+    sink.rowExpiryScheduler().sweep();
     return Set.copyOf(kernel.rows("T").keySet());
   }
 
@@ -126,10 +126,10 @@ class RecentRowExpirySchedulerTest {
     assertThat(report.notes())
         .anyMatch(note -> note.startsWith("2 entries") && note.contains(" 600 s after"));
     assertThat(sink.removalQueueStatus().depth()).isEqualTo(2);
-    assertThat(rowsAt(4999)).containsExactlyInAnyOrder(A, B);
-    assertThat(rowsAt(5000)).containsExactly(B);
+    assertThat(rowsAfterSweepAt(4999)).containsExactlyInAnyOrder(A, B);
+    assertThat(rowsAfterSweepAt(5000)).containsExactly(B);
     assertThat(sink.removalQueueStatus().depth()).isEqualTo(1);
-    assertThat(rowsAt(9000)).isEmpty();
+    assertThat(rowsAfterSweepAt(9000)).isEmpty();
     assertThat(kernel.commands).contains("-10.0.0.1", "-10.0.0.2").doesNotContain("/");
   }
 
@@ -137,11 +137,11 @@ class RecentRowExpirySchedulerTest {
   void secondWriteDoesNotExtendExpiry() throws Exception {
     replicateEntry(A, 5000);
     write();
-    laterMs = 3000;
+    elapsedMs = 3000;
     assertThat(write().unchanged()).isEqualTo(1);
 
-    assertThat(rowsAt(4999)).containsExactly(A);
-    assertThat(rowsAt(5000)).isEmpty();
+    assertThat(rowsAfterSweepAt(4999)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(5000)).isEmpty();
   }
 
   @Test
@@ -149,13 +149,13 @@ class RecentRowExpirySchedulerTest {
     replicateEntry(A, 5000);
     write();
     kernel.drop("T");
-    laterMs = 1000;
-    sink.removals().sweep();
-    kernel.table("T");
+    elapsedMs = 1000;
+    sink.rowExpiryScheduler().sweep();
+    kernel.createTable("T");
     assertThat(write().applied()).isEqualTo(1);
 
-    assertThat(rowsAt(4999)).containsExactly(A);
-    assertThat(rowsAt(5000)).isEmpty();
+    assertThat(rowsAfterSweepAt(4999)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(5000)).isEmpty();
   }
 
   @Test
@@ -163,8 +163,8 @@ class RecentRowExpirySchedulerTest {
     replicateEntry(A, 5000);
     write();
     kernel.drop("T");
-    laterMs = 5000;
-    sink.removals().sweep();
+    elapsedMs = 5000;
+    sink.rowExpiryScheduler().sweep();
 
     assertThat(sink.removalQueueStatus().depth()).isZero();
     assertThat(sink.warnings()).isEmpty();
@@ -175,10 +175,10 @@ class RecentRowExpirySchedulerTest {
     replicateEntry(A, 5000);
     replicateEntry(B, 5000);
     write();
-    kernel.packet("T", A, -5);
+    kernel.simulatePacket("T", A, -5);
 
-    assertThat(rowsAt(5000)).containsExactly(A);
-    assertThat(rowsAt(50_000)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(5000)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(50_000)).containsExactly(A);
     assertThat(sink.removalQueueStatus().depth()).isZero();
   }
 
@@ -188,8 +188,8 @@ class RecentRowExpirySchedulerTest {
     write();
     replicateEntry(A, 8000);
 
-    assertThat(rowsAt(5000)).containsExactly(A);
-    assertThat(rowsAt(8000)).isEmpty();
+    assertThat(rowsAfterSweepAt(5000)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(8000)).isEmpty();
   }
 
   @Test
@@ -198,8 +198,8 @@ class RecentRowExpirySchedulerTest {
     write();
     cluster.apply(new Mutation.Delete(new RecentKey("T", A.toBytes())));
 
-    assertThat(rowsAt(4999)).containsExactly(A);
-    assertThat(rowsAt(5000)).isEmpty();
+    assertThat(rowsAfterSweepAt(4999)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(5000)).isEmpty();
   }
 
   @Test
@@ -207,13 +207,13 @@ class RecentRowExpirySchedulerTest {
     for (int i = 0; i < StockRecentWriter.CHUNK_SIZE + 10; i++) {
       replicateEntry(v4(i), 5000);
     }
-    AtomicInteger asked = new AtomicInteger();
+    AtomicInteger fenceChecks = new AtomicInteger();
 
-    assertThatThrownBy(() -> write(() -> asked.incrementAndGet() == 1))
+    assertThatThrownBy(() -> write(() -> fenceChecks.incrementAndGet() == 1))
         .isInstanceOf(FencedException.class);
 
     assertThat(kernel.rows("T")).hasSize(StockRecentWriter.CHUNK_SIZE);
-    assertThat(rowsAt(5000)).isEmpty();
+    assertThat(rowsAfterSweepAt(5000)).isEmpty();
   }
 
   @Test
@@ -222,12 +222,12 @@ class RecentRowExpirySchedulerTest {
     write();
     sink.close();
     sink = newSink("T");
-    kernel.packet("T", B, 0);
+    kernel.simulatePacket("T", B, 0);
 
     assertThat(write().unchanged()).isEqualTo(1);
 
-    assertThat(rowsAt(4999)).containsExactlyInAnyOrder(A, B);
-    assertThat(rowsAt(5000)).containsExactly(B);
+    assertThat(rowsAfterSweepAt(4999)).containsExactlyInAnyOrder(A, B);
+    assertThat(rowsAfterSweepAt(5000)).containsExactly(B);
   }
 
   @Test
@@ -235,10 +235,10 @@ class RecentRowExpirySchedulerTest {
     replicateEntry(A, 5000);
     replicateEntry(B, 5000);
     write();
-    kernel.packet("T", B, -5);
+    kernel.simulatePacket("T", B, -5);
     sink.close();
     sink = newSink("T");
-    laterMs = 5000;
+    elapsedMs = 5000;
 
     ScopeReport report = write();
 
@@ -255,6 +255,6 @@ class RecentRowExpirySchedulerTest {
     ScopeReport report = write();
 
     assertThat(report.notes()).noneMatch(note -> note.contains("remove"));
-    assertThat(rowsAt(50_000)).containsExactly(A);
+    assertThat(rowsAfterSweepAt(50_000)).containsExactly(A);
   }
 }

@@ -37,14 +37,15 @@ abstract class RecentSinkFixture {
     Files.createDirectory(module.resolve("parameters"));
     Files.writeString(module.resolve("parameters/ip_list_tot"), "100\n");
     Files.writeString(module.resolve("parameters/ip_pkt_list_tot"), "0\n");
-    kernel(RecentWriteFormat.STOCK, List.of());
+    setUpKernel(RecentWriteFormat.STOCK, List.of());
   }
 
-  void kernel(RecentWriteFormat understands, List<TablePolicy> policies) throws IOException {
-    kernel = new FakeKernel(understands);
-    kernel.table("ssyncd");
-    kernel.table("T");
-    if (understands == RecentWriteFormat.RESTORE) {
+  void setUpKernel(RecentWriteFormat supportedFormat, List<TablePolicy> policies)
+      throws IOException {
+    kernel = new FakeKernel(supportedFormat);
+    kernel.createTable("ssyncd");
+    kernel.createTable("T");
+    if (supportedFormat == RecentWriteFormat.RESTORE) {
       Files.writeString(module.resolve("version"), "ssyncd-restore-1\n");
     }
     RecentConfig config =

@@ -30,7 +30,7 @@ class RecentSinkTest extends RecentSinkFixture {
   @Test
   void retriesWriteWhenTableIsRecreatedDuringRead() throws Exception {
     replicateEntry("T", v4(1), 500);
-    kernel.failing.put("T", 1);
+    kernel.failingReadsByTable.put("T", 1);
 
     assertThat(writeTableT().applied()).isEqualTo(1);
   }
@@ -38,10 +38,10 @@ class RecentSinkTest extends RecentSinkFixture {
   /** Regression test: one unreadable table used to prevent the writes to all later tables. */
   @Test
   void reportsUnreadableTableAndStillWritesOthers() throws Exception {
-    kernel.table("U");
+    kernel.createTable("U");
     replicateEntry("T", v4(1), 500);
     replicateEntry("U", v4(2), 500);
-    kernel.failing.put("T", 2);
+    kernel.failingReadsByTable.put("T", 2);
 
     assertThatThrownBy(this::write)
         .isInstanceOf(IOException.class)
@@ -90,7 +90,7 @@ class RecentSinkTest extends RecentSinkFixture {
             cluster.table(), Set.of(Scope.table("T")), false, false, WriteOrder.Fence.NONE, true));
     assertThat(sink.warnings()).extracting(w -> w.code()).containsExactly("table-missing");
 
-    kernel.table("NoRule");
+    kernel.createTable("NoRule");
     write();
     assertThat(sink.warnings()).isEmpty();
   }
@@ -108,7 +108,7 @@ class RecentSinkTest extends RecentSinkFixture {
     if (cleared) {
       cluster.apply(new Mutation.ClearScope(Scope.table("NoRule")));
     } else {
-      kernel.table("NoRule");
+      kernel.createTable("NoRule");
     }
     assertThat(sink.warnings()).isEmpty();
     assertThat(sink.isOver(missing)).isTrue();
@@ -118,8 +118,8 @@ class RecentSinkTest extends RecentSinkFixture {
   void overwritesOlderRowAndKeepsNewerRow() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("T", v4(2), 5000);
-    kernel.packet("T", v4(1), 10 * FakeKernel.HZ);
-    kernel.packet("T", v4(2), FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(1), 10 * FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(2), FakeKernel.HZ);
 
     ScopeReport report = writeTableT();
 
@@ -130,7 +130,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void replaysAllHitsWithReplayPolicy() throws Exception {
-    kernel(
+    setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
     replicateEntry("T", v4(1), 3000, 2000, 1000);
@@ -141,7 +141,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void refusesEntriesOlderThanConfiguredPersistence() throws Exception {
-    kernel(
+    setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(
             new TablePolicy("T", Optional.of(Duration.ofMinutes(1)), TablePolicy.Hits.PRESENCE)));
@@ -156,9 +156,9 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void writesClientOnlyToBackendTableThatSawItLast() throws Exception {
-    kernel.table("_web_0x200_sessions");
-    kernel.table("_web_0x201_sessions");
-    kernel.table("_mail_0x200_sessions");
+    kernel.createTable("_web_0x200_sessions");
+    kernel.createTable("_web_0x201_sessions");
+    kernel.createTable("_mail_0x200_sessions");
     replicateEntry("_web_0x200_sessions", v4(1), 9000);
     replicateEntry("_web_0x201_sessions", v4(1), 1000);
     replicateEntry("_mail_0x200_sessions", v4(1), 20_000);
@@ -184,10 +184,10 @@ class RecentSinkTest extends RecentSinkFixture {
   /** Stray packets can reach a standby, for example while clients still have its MAC address. */
   @Test
   void removesAnUnreplicatedRowWhoseClientHasSinceUsedAnotherBackend() throws Exception {
-    kernel.table("_web_0x200_sessions");
-    kernel.table("_web_0x201_sessions");
-    kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
-    kernel.packet("_web_0x200_sessions", v4(2), FakeKernel.HZ);
+    kernel.createTable("_web_0x200_sessions");
+    kernel.createTable("_web_0x201_sessions");
+    kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
+    kernel.simulatePacket("_web_0x200_sessions", v4(2), FakeKernel.HZ);
     replicateEntry("_web_0x200_sessions", v4(3), 5000);
     replicateEntry("_web_0x201_sessions", v4(1), 5000);
     replicateEntry("_web_0x201_sessions", v4(2), 5000);
@@ -203,10 +203,10 @@ class RecentSinkTest extends RecentSinkFixture {
    * client to another backend in the meantime.
    */
   @Test
-  void aWriteOfOneTableRemovesTheSupersededReplicatedRowOfItsSibling() throws Exception {
-    kernel.table("_web_0x200_sessions");
-    kernel.table("_web_0x201_sessions");
-    kernel.packet("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
+  void writingOneBackendTableRemovesClientsOlderRowFromOtherBackendTable() throws Exception {
+    kernel.createTable("_web_0x200_sessions");
+    kernel.createTable("_web_0x201_sessions");
+    kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
     replicateEntry("_web_0x200_sessions", v4(1), 10_000);
     replicateEntry("_web_0x201_sessions", v4(1), 5000);
 
@@ -251,12 +251,12 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void packetsDuringAWriteAreNoMismatch() throws Exception {
-    kernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 2000, 1000);
     kernel.afterWrite =
         (table, text) -> {
           if (table.equals("T")) {
-            kernel.packet("T", v4(1), 0);
+            kernel.simulatePacket("T", v4(1), 0);
           }
         };
 
@@ -281,7 +281,7 @@ class RecentSinkTest extends RecentSinkFixture {
   @Test
   void aDryRunWritesNothing() throws Exception {
     replicateEntry("T", v4(1), 1000);
-    kernel.packet("T", v4(2), 7);
+    kernel.simulatePacket("T", v4(2), 7);
 
     ScopeReport report = write(true).get(0);
 
@@ -298,9 +298,10 @@ class RecentSinkTest extends RecentSinkFixture {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 1000);
     }
-    AtomicInteger asked = new AtomicInteger();
+    AtomicInteger fenceChecks = new AtomicInteger();
     WriteOrder order =
-        new WriteOrder(cluster.table(), Set.of(), false, false, () -> asked.incrementAndGet() < 3);
+        new WriteOrder(
+            cluster.table(), Set.of(), false, false, () -> fenceChecks.incrementAndGet() < 3);
 
     assertThatThrownBy(() -> sink.write(order))
         .isInstanceOf(FencedException.class)
@@ -311,7 +312,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void writesOnlyRequestedTables() throws Exception {
-    kernel.table("U");
+    kernel.createTable("U");
     replicateEntry("T", v4(1), 1000);
     replicateEntry("U", v4(1), 1000);
 
@@ -332,7 +333,7 @@ class RecentSinkTest extends RecentSinkFixture {
     sink = new RecentSink(new KernelTables(config, kernel));
     replicateEntry("T", v4(1), 1000);
     replicateEntry("T", v4(2), 1000);
-    kernel.packet("T", v4(2), 60L * FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(2), 60L * FakeKernel.HZ);
 
     ScopeReport report =
         sink.write(

@@ -26,10 +26,10 @@ class RecentTableEraserTest {
   private final RecentSink sink = new RecentSink(new KernelTables(RecentConfig.defaults(), kernel));
 
   @BeforeEach
-  void fill() {
+  void createTablesWithOneRow() {
     for (String table : List.of("T", "U")) {
-      kernel.table(table);
-      kernel.packet(table, v4(1), 1);
+      kernel.createTable(table);
+      kernel.simulatePacket(table, v4(1), 1);
     }
   }
 
@@ -37,12 +37,12 @@ class RecentTableEraserTest {
     return new RecentAddress(false, 0, 0x0A00_0000L + host);
   }
 
-  private void afterFirstReadOfTableT(Runnable what) {
+  private void afterFirstReadOfTableT(Runnable action) {
     kernel.afterRead =
         table -> {
           if (table.equals("T")) {
             kernel.afterRead = other -> {};
-            what.run();
+            action.run();
           }
         };
   }
@@ -84,9 +84,9 @@ class RecentTableEraserTest {
   void clearEmptiesTableRecreatedConcurrently() throws Exception {
     afterFirstReadOfTableT(
         () -> {
-          kernel.table("T");
-          kernel.packet("T", v4(2), 1);
-          kernel.packet("T", v4(3), 1);
+          kernel.createTable("T");
+          kernel.simulatePacket("T", v4(2), 1);
+          kernel.simulatePacket("T", v4(3), 1);
         });
 
     assertThat(sink.clear(Set.of(), name -> {}))
@@ -106,7 +106,7 @@ class RecentTableEraserTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void reportsFailingTableAfterErasingTheOthers(boolean clear) {
-    kernel.failing.put("T", 2);
+    kernel.failingReadsByTable.put("T", 2);
 
     assertThatThrownBy(
             () -> {

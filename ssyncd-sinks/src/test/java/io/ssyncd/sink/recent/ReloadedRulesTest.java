@@ -21,7 +21,7 @@ class ReloadedRulesTest extends RealTablesFixture {
   void restoresTableRecreatedByRuleReloadWithoutDeletingEntries() throws Exception {
     leader.sendPackets(FIRST, 2);
     leader.sendPackets(SECOND, 2);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await()
         .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
     cluster.clearOfferedMutations();
@@ -32,12 +32,12 @@ class ReloadedRulesTest extends RealTablesFixture {
         "iptables-legacy-save > $0; iptables-legacy -F; iptables-legacy-restore < $0",
         rules.resolve("saved").toString());
     await().until(() -> cluster.replacementCount() == 1);
-    leading.source().stop();
-    write(leading, "T");
-    leading.source().start(cluster);
+    leaderEndpoint.source().stop();
+    write(leaderEndpoint, "T");
+    leaderEndpoint.source().start(cluster);
     awaitFullPoll();
 
-    assertThat(rows(leader, "T")).hasSize(2);
+    assertThat(readRows(leader, "T")).hasSize(2);
     assertThat(cluster.offeredMutations())
         .noneMatch(mutation -> mutation instanceof Mutation.Delete);
     assertThat(replicatedEntry("T", FIRST).stamps()).isEqualTo(2);
@@ -50,7 +50,7 @@ class ReloadedRulesTest extends RealTablesFixture {
   @Test
   void restoringIdenticalRulesKeepsTheTable() throws Exception {
     leader.sendPackets(FIRST, 2);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
     cluster.clearOfferedMutations();
 
@@ -61,7 +61,7 @@ class ReloadedRulesTest extends RealTablesFixture {
         rules.resolve("saved").toString());
     awaitFullPoll();
 
-    assertThat(rows(leader, "T")).hasSize(2);
+    assertThat(readRows(leader, "T")).hasSize(2);
     assertThat(cluster.replacementCount()).isZero();
     assertThat(cluster.offeredMutations()).allMatch(mutation -> isPutOf(mutation, SECOND));
   }
@@ -75,7 +75,7 @@ class ReloadedRulesTest extends RealTablesFixture {
   void replicatesManualDeletionsThatEmptyTheTable(String command) throws Exception {
     leader.run(
         "bash", "-c", "echo +198.51.100.7 >$0; echo +198.51.100.8 >$0", "" + pathOfTableT(leader));
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await()
         .until(
             () ->
@@ -86,34 +86,34 @@ class ReloadedRulesTest extends RealTablesFixture {
     await().until(() -> cluster.table().count(Kind.RECENT) == 0);
     awaitFullPoll();
 
-    assertThat(rows(leader, "T")).hasSize(1);
+    assertThat(readRows(leader, "T")).hasSize(1);
     assertThat(cluster.replacementCount()).isZero();
-    assertThat(leading.source().status().warnings()).isEmpty();
+    assertThat(leaderEndpoint.source().status().warnings()).isEmpty();
   }
 
   private static Path pathOfTableT(NetworkNamespace namespace) {
-    return table(namespace, "T");
+    return tablePath(namespace, "T");
   }
 
   @Test
   void removingAndReaddingRuleLosesNoEntries() throws Exception {
     leader.sendPackets(FIRST, 1);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);
 
     leader.dropRecentTable("T", false);
     await()
         .until(
             () ->
-                leading.source().status().warnings().stream()
+                leaderEndpoint.source().status().warnings().stream()
                     .anyMatch(
                         w -> w.code().equals("table-missing") && w.text().contains("table T ")));
-    assertThat(write(leading, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
+    assertThat(write(leaderEndpoint, "T").reasons()).containsEntry(Reason.TABLE_MISSING, 1L);
     leader.createRecentTable("T", false);
     await().until(() -> cluster.replacementCount() == 1);
-    leading.source().stop();
+    leaderEndpoint.source().stop();
 
-    assertThat(write(leading, "T").applied()).isEqualTo(1);
+    assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);
     assertThat(replicatedEntry("T", FIRST)).isNotNull();
   }
 
@@ -121,11 +121,11 @@ class ReloadedRulesTest extends RealTablesFixture {
   void replicatesManualDeletionOfEntry() throws Exception {
     leader.sendPackets(FIRST, 1);
     leader.sendPackets(SECOND, 1);
-    leading.source().start(cluster);
+    leaderEndpoint.source().start(cluster);
     await()
         .until(() -> replicatedEntry("T", FIRST) != null && replicatedEntry("T", SECOND) != null);
 
-    leader.run("bash", "-c", "echo -" + FIRST + " > " + table(leader, "T"));
+    leader.run("bash", "-c", "echo -" + FIRST + " > " + tablePath(leader, "T"));
     await().until(() -> replicatedEntry("T", FIRST) == null);
     assertThat(replicatedEntry("T", SECOND)).isNotNull();
     assertThat(cluster.replacementCount()).isZero();

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class RestoreCommandTest extends RecentSinkFixture {
   @Test
   void restoreCommandPreservesTtlAndTimestamps() throws Exception {
-    kernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 90_000, 60_000, 30_000);
     replicateEntry("T", v6(2), 86_400_000);
 
@@ -33,7 +33,7 @@ class RestoreCommandTest extends RecentSinkFixture {
 
   @Test
   void continuesAfterShortWrite() throws Exception {
-    kernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
     kernel.linesPerWrite = 7;
     for (int i = 0; i < 50; i++) {
       replicateEntry("T", v4(i), 1000 + i);
@@ -45,11 +45,11 @@ class RestoreCommandTest extends RecentSinkFixture {
 
   @Test
   void reportsRefusedLineAndWritesTheRest() throws Exception {
-    kernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(RecentWriteFormat.RESTORE, List.of());
     for (int i = 0; i < 50; i++) {
       replicateEntry("T", v4(i), 1000 + i);
     }
-    kernel.refused = v4(20);
+    kernel.refusedAddress = v4(20);
 
     ScopeReport report = writeTableT();
 
@@ -61,11 +61,11 @@ class RestoreCommandTest extends RecentSinkFixture {
 
   @Test
   void detectsLegacyRestoreCommandByProbing() throws Exception {
-    kernel(RecentWriteFormat.LEGACY, List.of());
+    setUpKernel(RecentWriteFormat.LEGACY, List.of());
     replicateEntry("T", v4(1), 3000, 1000);
     replicateEntry("T", v4(2), 3000, 2000);
     replicateEntry("T", v6(3), 3000);
-    kernel.packet("T", v4(2), 60L * FakeKernel.HZ);
+    kernel.simulatePacket("T", v4(2), 60L * FakeKernel.HZ);
 
     ScopeReport report = writeTableT();
 

@@ -126,7 +126,7 @@ final class LegacyNatTable {
         entries.get(at + entries.getChar(at + TARGET_OFFSET) + TARGET_NAME, name);
         String target = new String(name, StandardCharsets.US_ASCII).split("\0", -1)[0];
         boolean snat = target.equals("SNAT") || target.equals("MASQUERADE");
-        rules = rules.or(new NatRules(target.equals("DNAT"), snat));
+        rules = rules.union(new NatRules(target.equals("DNAT"), snat));
       }
     }
     return rules;

@@ -10,7 +10,7 @@ package io.ssyncd.source.iptables;
 public record NatRules(boolean dnat, boolean snat) {
   static final NatRules NONE = new NatRules(false, false);
 
-  NatRules or(NatRules other) {
+  NatRules union(NatRules other) {
     return new NatRules(dnat || other.dnat, snat || other.snat);
   }
 }

@@ -30,7 +30,7 @@ public final class NatRulesReader implements Closeable {
               + HostMaps.withoutNetlink().get());
     }
     try {
-      return LegacyNatTable.read().or(readNftables());
+      return LegacyNatTable.read().union(readNftables());
     } catch (IOException e) {
       close();
       throw e;

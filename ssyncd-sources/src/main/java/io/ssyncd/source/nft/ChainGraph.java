@@ -35,7 +35,7 @@ final class ChainGraph {
   private boolean dormant;
 
   /** Returns the named chain, creating it if necessary. */
-  Chain chain(String name) {
+  Chain getOrCreateChain(String name) {
     return chains.computeIfAbsent(name, unused -> new Chain());
   }
 
@@ -44,7 +44,7 @@ final class ChainGraph {
     dormant = true;
   }
 
-  TableRules rules() {
+  TableRules summarizeActiveRules() {
     Deque<String> pending = new ArrayDeque<>();
     Set<String> empty = new HashSet<>();
     chains.forEach(

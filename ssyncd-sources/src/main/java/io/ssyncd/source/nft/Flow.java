@@ -19,10 +19,10 @@ public record Flow(
   private static final int DESTINATION_PORT = 3;
 
   /** Parses a conntrack event ({@code enum ctattr_type} in nfnetlink_conntrack.h). */
-  static Flow read(NetlinkAttributes event) {
+  static Flow fromConntrackEvent(NetlinkAttributes event) {
     Bytes[] addresses = {Bytes.EMPTY, Bytes.EMPTY};
     int[] numbers = new int[DESTINATION_PORT + 1];
-    NetlinkAttributes tuple = event.find(TUPLE) ? event.nested() : event;
+    NetlinkAttributes tuple = event.advanceTo(TUPLE) ? event.nested() : event;
     while (tuple.next()) {
       NetlinkAttributes inner = tuple.nested();
       while (inner.next()) {
@@ -30,7 +30,7 @@ public record Flow(
           // Source addresses have odd attribute types, for both IPv4 and IPv6.
           addresses[inner.type() + 1 & 1] = inner.bytes();
         } else if (tuple.type() == PROTOCOL && inner.type() < numbers.length) {
-          numbers[inner.type()] = (int) inner.number();
+          numbers[inner.type()] = (int) inner.readNumber();
         }
       }
     }

@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /** Opens the nftables maps of this host. */
 public final class HostMaps {
-  private static final Optional<String> NETLINK_LOAD_ERROR = tryNetlink();
+  private static final Optional<String> NETLINK_LOAD_ERROR = loadNetlinkLibrary();
 
   private HostMaps() {}
 
@@ -30,7 +30,7 @@ public final class HostMaps {
    * Loads the native library for netlink calls, and returns the error if that fails. The library is
    * first unpacked into the temporary directory.
    */
-  private static Optional<String> tryNetlink() {
+  private static Optional<String> loadNetlinkLibrary() {
     try {
       NetlinkSocket.load();
       return Optional.empty();

@@ -92,7 +92,7 @@ public final class NetfilterEvents implements Closeable {
             .endMessage();
     int[] error = {0};
     socket.sendAndReceive(
-        "conntrack", count, count.lastSequence(), answer -> error[0] = answer.error());
+        "conntrack", count, count.lastSequence(), response -> error[0] = response.error());
     socket.joinGroup(RULES, RECEIVE_BUFFER_BYTES);
     socket.joinGroup(NEW_FLOWS, RECEIVE_BUFFER_BYTES);
     if (error[0] != 0) {
@@ -114,7 +114,7 @@ public final class NetfilterEvents implements Closeable {
     while (messages.next()) {
       some = true;
       if (messages.type() == FLOW) {
-        listener.newFlow(Flow.read(messages.attributes()));
+        listener.newFlow(Flow.fromConntrackEvent(messages.attributes()));
       } else if (messages.type() == RULES_CHANGED
           && !NetlinkSocket.isOwnPortId(messages.portId())) {
         listener.rulesChanged();
@@ -143,7 +143,7 @@ public final class NetfilterEvents implements Closeable {
   public synchronized void close() {
     closed = true;
     if (socket != null) {
-      socket.wake();
+      socket.wakeUpReceiver();
     }
   }
 }

@@ -50,7 +50,7 @@ final class NetlinkAttributes {
    * Returns the current attribute as a big-endian number of any length, which is how netfilter
    * encodes numbers.
    */
-  long number() {
+  long readNumber() {
     long number = 0;
     for (int i = HEADER_BYTES; i < length(); i++) {
       number = number << Byte.SIZE | buffer.get(at + i) & 0xff;
@@ -61,20 +61,20 @@ final class NetlinkAttributes {
   /**
    * Advances to the next attribute of the given type and returns its number, or 0 if there is none.
    */
-  long number(int type) {
-    return find(type) ? number() : 0;
+  long readNumber(int type) {
+    return advanceTo(type) ? readNumber() : 0;
   }
 
   /**
    * Advances to the next attribute of the given type and returns its string, or an empty string if
    * there is none.
    */
-  String text(int type) {
-    return find(type) ? text() : "";
+  String readString(int type) {
+    return advanceTo(type) ? readString() : "";
   }
 
   /** Advances to the next attribute of the given type, and returns false if there is none. */
-  boolean find(int type) {
+  boolean advanceTo(int type) {
     while (next()) {
       if (type() == type) {
         return true;
@@ -96,7 +96,7 @@ final class NetlinkAttributes {
   }
 
   /** Returns the current attribute as a string, without the terminating NUL. */
-  String text() {
+  String readString() {
     String all = new String(bytes().toArray(), StandardCharsets.UTF_8);
     int end = all.indexOf('\0');
     return end < 0 ? all : all.substring(0, end);

@@ -72,7 +72,7 @@ final class NetlinkMaps implements NftMaps {
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-          return dump("nftables", found);
+          return sendDumpRequest("nftables", found);
         });
   }
 
@@ -101,7 +101,8 @@ final class NetlinkMaps implements NftMaps {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
-        sendGetRequests("nftables", message -> id[0] = message.attributes().number(GENERATION_ID));
+        sendGetRequests(
+            "nftables", message -> id[0] = message.attributes().readNumber(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
 
@@ -110,17 +111,20 @@ final class NetlinkMaps implements NftMaps {
     MapName name = MapName.parse(table + " ").orElseThrow(() -> new NoSuchFileException(table));
     NetlinkRuleParser messages = new NetlinkRuleParser(name.family(), name.table());
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    dump(table, messages::onTable);
+    sendDumpRequest(table, messages::onTable);
     out.clear().beginMessage(GET_CHAIN, NetlinkRequestBuilder.DUMP, name.family(), 0).endMessage();
-    dump(table, messages::onChain);
+    sendDumpRequest(table, messages::onChain);
     out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
     out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
-    dump(table, messages::onRule);
+    sendDumpRequest(table, messages::onRule);
     for (String map : messages.neededMaps()) {
       out.clear();
-      begin(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, new MapName(name.family(), name.table(), map))
+      beginElementMessage(
+              GET_ELEMENTS,
+              NetlinkRequestBuilder.DUMP,
+              new MapName(name.family(), name.table(), map))
           .endMessage();
-      dump(table + " " + map, message -> messages.onElements(map, message));
+      sendDumpRequest(table + " " + map, message -> messages.onElements(map, message));
     }
     return Optional.of(messages.rules());
   }
@@ -147,7 +151,7 @@ final class NetlinkMaps implements NftMaps {
       if (consistent && tables.equals(before)) {
         return found.stream()
             .filter(set -> (set.flags() & NftSetDeclaration.ANONYMOUS) == 0)
-            .map(set -> set.toShape(tables.getOrDefault(set.name().tableOnly(), 0L)))
+            .map(set -> set.toMapShape(tables.getOrDefault(set.name().tableOnly(), 0L)))
             .toList();
       }
       before = tables;
@@ -158,8 +162,8 @@ final class NetlinkMaps implements NftMaps {
   @Override
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     out.clear();
-    begin(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
-    dump(
+    beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
+    sendDumpRequest(
         map.name(),
         message -> NftElementCodec.read(message.attributes(), socket.datagramCreatedMs(), each));
   }
@@ -172,7 +176,7 @@ final class NetlinkMaps implements NftMaps {
     for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
       out.clear();
       for (Bytes key : wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE))) {
-        int list = begin(GET_ELEMENTS, 0, name).beginNested(NftElementCodec.LIST);
+        int list = beginElementMessage(GET_ELEMENTS, 0, name).beginNested(NftElementCodec.LIST);
         NftElementCodec.write(out, key);
         out.endNested(list).endMessage();
       }
@@ -205,12 +209,12 @@ final class NetlinkMaps implements NftMaps {
         map.name(),
         out,
         last,
-        answer -> {
-          if (answer.sequence() == out.firstSequence()) {
+        response -> {
+          if (response.sequence() == out.firstSequence()) {
             // An error for the batch header rejects the whole transaction and refers to no element.
-            throwOnError(map.name(), answer.error());
-          } else if (answer.error() != 0) {
-            refused.add(toRefusal(answer));
+            throwOnError(map.name(), response.error());
+          } else if (response.error() != 0) {
+            refused.add(toRefusal(response));
           }
         });
     if (refused.stream().anyMatch(each -> each.key() == null) && find(map.name()).isEmpty()) {
@@ -235,7 +239,7 @@ final class NetlinkMaps implements NftMaps {
       int type, int flags, MapName map, Collection<T> elements, Consumer<T> write) {
     Iterator<T> rest = elements.iterator();
     while (rest.hasNext()) {
-      int list = begin(type, flags, map).beginNested(NftElementCodec.LIST);
+      int list = beginElementMessage(type, flags, map).beginNested(NftElementCodec.LIST);
       while (rest.hasNext() && out.messageLength() < MESSAGE_BYTES) {
         write.accept(rest.next());
       }
@@ -250,7 +254,7 @@ final class NetlinkMaps implements NftMaps {
     }
   }
 
-  private NetlinkRequestBuilder begin(int type, int flags, MapName map) {
+  private NetlinkRequestBuilder beginElementMessage(int type, int flags, MapName map) {
     return out.beginMessage(type, flags, map.family(), 0)
         .putString(NftElementCodec.TABLE, map.table())
         .putString(NftElementCodec.MAP, map.map());
@@ -260,11 +264,11 @@ final class NetlinkMaps implements NftMaps {
   private Map<MapName, Long> readTableHandles() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
-    dump(
+    sendDumpRequest(
         "nftables",
         message -> {
-          String name = message.attributes().text(TABLE_NAME);
-          long handle = message.attributes().number(TABLE_HANDLE);
+          String name = message.attributes().readString(TABLE_NAME);
+          long handle = message.attributes().readNumber(TABLE_HANDLE);
           tables.put(new MapName(message.family(), name, ""), handle);
         });
     return tables;
@@ -283,13 +287,13 @@ final class NetlinkMaps implements NftMaps {
         what,
         out.requestAck(),
         out.lastSequence(),
-        answer -> {
-          if (!answer.isEndOfResponse()) {
-            found.onMessage(answer);
-          } else if (answer.error() == Errno.ENOENT.intValue()) {
+        response -> {
+          if (!response.isEndOfResponse()) {
+            found.onMessage(response);
+          } else if (response.error() == Errno.ENOENT.intValue()) {
             all[0] = false;
           } else {
-            throwOnError(what, answer.error());
+            throwOnError(what, response.error());
           }
         });
     return all[0];
@@ -300,20 +304,21 @@ final class NetlinkMaps implements NftMaps {
    *
    * @return false if the ruleset changed during the dump
    */
-  private boolean dump(String what, NetlinkSocket.ResponseHandler each) throws IOException {
+  private boolean sendDumpRequest(String what, NetlinkSocket.ResponseHandler each)
+      throws IOException {
     boolean[] consistent = {true};
     socket.sendAndReceive(
         what,
         out,
         out.lastSequence(),
-        answer -> {
-          consistent[0] &= !answer.isDumpInterrupted();
-          if (!answer.isEndOfResponse()) {
-            each.onMessage(answer);
-          } else if (answer.error() == Errno.ENOENT.intValue()) {
+        response -> {
+          consistent[0] &= !response.isDumpInterrupted();
+          if (!response.isEndOfResponse()) {
+            each.onMessage(response);
+          } else if (response.error() == Errno.ENOENT.intValue()) {
             throw new NoSuchFileException(what);
           } else {
-            throwOnError(what, answer.error());
+            throwOnError(what, response.error());
           }
         });
     return consistent[0];

@@ -76,35 +76,35 @@ final class NetlinkRuleParser {
   }
 
   void onTable(NetlinkMessages message) {
-    if (isForThisTable(message) && (message.attributes().number(TABLE_FLAGS) & DORMANT) != 0) {
+    if (isForThisTable(message) && (message.attributes().readNumber(TABLE_FLAGS) & DORMANT) != 0) {
       graph.setDormant();
     }
   }
 
   void onChain(NetlinkMessages message) {
     NetlinkAttributes hook = message.attributes();
-    if (isForThisTable(message) && hook.find(CHAIN_HOOK)) {
-      ChainGraph.Chain chain = graph.chain(message.attributes().text(CHAIN_NAME));
+    if (isForThisTable(message) && hook.advanceTo(CHAIN_HOOK)) {
+      ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(CHAIN_NAME));
       chain.hooked = true;
       chain.natAtPrerouting =
-          hook.nested().number(HOOK_NUMBER) == PREROUTING
-              && message.attributes().text(CHAIN_TYPE).equals("nat");
+          hook.nested().readNumber(HOOK_NUMBER) == PREROUTING
+              && message.attributes().readString(CHAIN_TYPE).equals("nat");
     }
   }
 
   void onRule(NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
-    if (!isForThisTable(message) || !list.find(RULE_EXPRESSIONS)) {
+    if (!isForThisTable(message) || !list.advanceTo(RULE_EXPRESSIONS)) {
       return;
     }
-    ChainGraph.Chain chain = graph.chain(message.attributes().text(RULE_CHAIN));
+    ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(RULE_CHAIN));
     chain.hasRules = true;
     registers.clear();
     for (NetlinkAttributes each = list.nested(); each.next(); ) {
-      String name = each.nested().text(EXPRESSION_NAME);
+      String name = each.nested().readString(EXPRESSION_NAME);
       chain.snat |= name.equals("masq");
       NetlinkAttributes data = each.nested();
-      if (data.find(EXPRESSION_DATA)) {
+      if (data.advanceTo(EXPRESSION_DATA)) {
         parseExpression(name, data, chain);
       }
     }
@@ -112,46 +112,46 @@ final class NetlinkRuleParser {
 
   private void parseExpression(String name, NetlinkAttributes data, ChainGraph.Chain chain) {
     switch (name) {
-      case "dynset" -> chain.maps.add(data.nested().text(SET));
+      case "dynset" -> chain.maps.add(data.nested().readString(SET));
       case "lookup" -> parseLookup(data, chain);
       case "immediate" -> {
         chain.targets.add(readJumpTarget(data.nested(), IMMEDIATE_DATA));
         registers.put(
-            data.nested().number(IMMEDIATE_DESTINATION),
+            data.nested().readNumber(IMMEDIATE_DESTINATION),
             new Operand(readValue(data.nested(), IMMEDIATE_DATA), null));
       }
       case "nat" -> parseNat(data, chain);
-      case "target" -> parseIptablesTarget(data.nested().text(TARGET_NAME), chain);
+      case "target" -> parseIptablesTarget(data.nested().readString(TARGET_NAME), chain);
       default -> registers.clear(); // An unknown expression may overwrite any register.
     }
   }
 
   private void parseLookup(NetlinkAttributes data, ChainGraph.Chain chain) {
-    String map = data.nested().text(SET);
+    String map = data.nested().readString(SET);
     chain.maps.add(map);
     NetlinkAttributes destination = data.nested();
-    if (!destination.find(LOOKUP_DESTINATION)) {
+    if (!destination.advanceTo(LOOKUP_DESTINATION)) {
       return;
     }
-    if (destination.number() == VERDICT_REGISTER) {
+    if (destination.readNumber() == VERDICT_REGISTER) {
       readElements(map, element -> chain.targets.add(readJumpTarget(element, ELEMENT_DATA)));
     } else {
-      registers.put(destination.number(), new Operand(Bytes.EMPTY, map));
+      registers.put(destination.readNumber(), new Operand(Bytes.EMPTY, map));
     }
   }
 
   private void parseNat(NetlinkAttributes data, ChainGraph.Chain chain) {
-    if (data.nested().number(NAT_TYPE) != DNAT) {
+    if (data.nested().readNumber(NAT_TYPE) != DNAT) {
       chain.snat = true;
       return;
     }
-    long family = data.nested().number(NAT_FAMILY);
+    long family = data.nested().readNumber(NAT_FAMILY);
     chain.dnat4 |= family != IPV6;
     chain.dnat6 |= family != IPV4;
-    long register = data.nested().number(NAT_FIRST_ADDRESS);
+    long register = data.nested().readNumber(NAT_FIRST_ADDRESS);
     Operand address = registers.get(register);
     int length = family == IPV6 ? 16 : 4;
-    if (address == null || data.nested().number(NAT_LAST_ADDRESS) != register) {
+    if (address == null || data.nested().readNumber(NAT_LAST_ADDRESS) != register) {
       chain.unknownBackends = true;
     } else if (address.map() == null) {
       addBackend(chain, address.constant(), length);
@@ -207,7 +207,7 @@ final class NetlinkRuleParser {
   /** Reads a message with elements of one of the {@link #neededMaps}. */
   void onElements(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
-    if (list.find(NftElementCodec.LIST)) {
+    if (list.advanceTo(NftElementCodec.LIST)) {
       for (NetlinkAttributes each = list.nested(); each.next(); ) {
         for (Consumer<NetlinkAttributes> reader : elementReaders.getOrDefault(map, List.of())) {
           reader.accept(each.nested());
@@ -218,27 +218,27 @@ final class NetlinkRuleParser {
 
   /** Returns the bytes of a data attribute, or empty bytes if the attribute is a verdict. */
   private static Bytes readValue(NetlinkAttributes in, int dataAttribute) {
-    if (!in.find(dataAttribute)) {
+    if (!in.advanceTo(dataAttribute)) {
       return Bytes.EMPTY;
     }
     NetlinkAttributes data = in.nested();
-    return data.find(DATA_VALUE) ? data.bytes() : Bytes.EMPTY;
+    return data.advanceTo(DATA_VALUE) ? data.bytes() : Bytes.EMPTY;
   }
 
   /** Returns the chain that a jump or goto names, or an empty string for any other data. */
   private static String readJumpTarget(NetlinkAttributes in, int dataAttribute) {
-    if (!in.find(dataAttribute)) {
+    if (!in.advanceTo(dataAttribute)) {
       return "";
     }
     NetlinkAttributes data = in.nested();
-    return data.find(DATA_VERDICT) ? data.nested().text(VERDICT_CHAIN) : "";
+    return data.advanceTo(DATA_VERDICT) ? data.nested().readString(VERDICT_CHAIN) : "";
   }
 
   private boolean isForThisTable(NetlinkMessages message) {
-    return message.attributes().text(TABLE).equals(table);
+    return message.attributes().readString(TABLE).equals(table);
   }
 
   TableRules rules() {
-    return graph.rules();
+    return graph.summarizeActiveRules();
   }
 }

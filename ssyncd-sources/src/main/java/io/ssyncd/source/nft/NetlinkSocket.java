@@ -106,19 +106,20 @@ final class NetlinkSocket implements Closeable {
 
   NetlinkSocket() throws IOException {
     fd = LIBC.socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
-    check("socket", fd);
+    requireSuccess("socket", fd);
     try {
       ByteBuffer address = allocateNativeBuffer(ADDRESS_BYTES).putShort(0, (short) AF_NETLINK);
-      check("bind", LIBC.bind(fd, address, ADDRESS_BYTES));
+      requireSuccess("bind", LIBC.bind(fd, address, ADDRESS_BYTES));
       ByteBuffer length = allocateNativeBuffer(Integer.BYTES).putInt(0, ADDRESS_BYTES);
-      check("getsockname", LIBC.getsockname(fd, address, length));
+      requireSuccess("getsockname", LIBC.getsockname(fd, address, length));
       port = address.getInt(PORT);
       OWN_PORT_IDS.add(port);
       setOption(SOL_NETLINK, NETLINK_CAP_ACK, 1);
       setOption(SOL_NETLINK, NETLINK_EXT_ACK, 1);
       ByteBuffer timeout =
           allocateNativeBuffer(2 * Long.BYTES).putLong(0, RESPONSE_TIMEOUT.toSeconds());
-      check("setsockopt", LIBC.setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, timeout, 2 * Long.BYTES));
+      requireSuccess(
+          "setsockopt", LIBC.setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, timeout, 2 * Long.BYTES));
     } catch (IOException e) {
       LIBC.close(fd);
       throw e;
@@ -142,7 +143,7 @@ final class NetlinkSocket implements Closeable {
    * @param bufferBytes the size of the socket's receive buffer
    */
   void joinGroup(int group, int bufferBytes) throws IOException {
-    setBuffer(SO_RCVBUFFORCE, SO_RCVBUF, bufferBytes);
+    setBufferSize(SO_RCVBUFFORCE, SO_RCVBUF, bufferBytes);
     setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group);
   }
 
@@ -165,12 +166,13 @@ final class NetlinkSocket implements Closeable {
     if (length < 0 && lastErrno() == Errno.ENOBUFS.intValue()) {
       return null;
     }
-    in.limit(length < 0 && lastErrno() == Errno.EAGAIN.intValue() ? 0 : check("recv", length));
+    in.limit(
+        length < 0 && lastErrno() == Errno.EAGAIN.intValue() ? 0 : requireSuccess("recv", length));
     return new NetlinkMessages(in);
   }
 
   /** Wakes up a thread that is blocked in {@link #awaitEvents}. May be called from any thread. */
-  void wake() {
+  void wakeUpReceiver() {
     ByteBuffer nothing =
         new NetlinkRequestBuilder()
             .beginMessage(NLMSG_NOOP, NetlinkRequestBuilder.ACK, 0, 0)
@@ -230,7 +232,7 @@ final class NetlinkSocket implements Closeable {
   /** Sends all messages in one datagram, as an nftables transaction requires. */
   private void send(ByteBuffer messages) throws IOException {
     if (messages.remaining() > sendBuffer) {
-      setBuffer(SO_SNDBUFFORCE, SO_SNDBUF, messages.remaining());
+      setBufferSize(SO_SNDBUFFORCE, SO_SNDBUF, messages.remaining());
       sendBuffer = messages.remaining();
     }
     calledMs = System.currentTimeMillis();
@@ -238,7 +240,7 @@ final class NetlinkSocket implements Closeable {
     do {
       sent = LIBC.send(fd, messages, messages.remaining(), 0);
     } while (sent < 0 && lastErrno() == Errno.EINTR.intValue());
-    check("send", sent);
+    requireSuccess("send", sent);
   }
 
   /** Receives the next datagram of a response. The returned buffer is valid until the next call. */
@@ -253,7 +255,7 @@ final class NetlinkSocket implements Closeable {
               + RESPONSE_TIMEOUT.toSeconds()
               + " s");
     }
-    return in.limit(check("recv", length));
+    return in.limit(requireSuccess("recv", length));
   }
 
   private long read(int flags) {
@@ -289,26 +291,26 @@ final class NetlinkSocket implements Closeable {
    * unprivileged container lacks. The {@code plain} fallback is capped at {@code net.core.rmem_max}
    * or {@code wmem_max}; see socket(7).
    */
-  private void setBuffer(int forcing, int plain, int bytes) throws IOException {
+  private void setBufferSize(int forcing, int plain, int bytes) throws IOException {
     ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);
     int result = LIBC.setsockopt(fd, SOL_SOCKET, forcing, value, Integer.BYTES);
     if (result < 0 && lastErrno() == Errno.EPERM.intValue()) {
       setOption(SOL_SOCKET, plain, bytes);
     } else {
-      check("setsockopt", result);
+      requireSuccess("setsockopt", result);
     }
   }
 
   private void setOption(int level, int name, int value) throws IOException {
     ByteBuffer bytes = allocateNativeBuffer(Integer.BYTES).putInt(0, value);
-    check("setsockopt", LIBC.setsockopt(fd, level, name, bytes, Integer.BYTES));
+    requireSuccess("setsockopt", LIBC.setsockopt(fd, level, name, bytes, Integer.BYTES));
   }
 
   private static int lastErrno() {
     return LastError.getLastError(RUNTIME);
   }
 
-  private static int check(String call, long result) throws IOException {
+  private static int requireSuccess(String call, long result) throws IOException {
     if (result < 0) {
       throw new IOException("the netlink call " + call + " failed: " + describeErrno(lastErrno()));
     }

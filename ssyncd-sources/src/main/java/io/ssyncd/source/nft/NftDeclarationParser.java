@@ -71,7 +71,7 @@ final class NftDeclarationParser {
       properties.put(matcher.group(1), matcher.group(2));
     } else if (!mapName.isEmpty() && line.equals("\t}")) {
       MapName.parse(table + " " + mapName)
-          .ifPresent(name -> shapes.add(declaration(name).toShape(tableHandle)));
+          .ifPresent(name -> shapes.add(buildDeclaration(name).toMapShape(tableHandle)));
       mapName = "";
     } else if (matcher.usePattern(MAP).matches()) {
       mapName = matcher.group(1);
@@ -83,7 +83,7 @@ final class NftDeclarationParser {
     }
   }
 
-  private NftSetDeclaration declaration(MapName name) {
+  private NftSetDeclaration buildDeclaration(MapName name) {
     String[] types = property(properties.containsKey("type") ? "type" : "typeof").split(" : ", 2);
     String data = types.length > 1 ? types[1] : "";
     int flags = OBJECTS.contains(data) ? NftSetDeclaration.OBJECTS : 0;

@@ -33,7 +33,7 @@ final class NftElementCodec {
    * @param listedAtMs when the kernel created the message; remaining lifetimes count from this time
    */
   static void read(NetlinkAttributes message, long listedAtMs, Consumer<Element> consumer) {
-    if (!message.find(LIST)) {
+    if (!message.advanceTo(LIST)) {
       return;
     }
     NetlinkAttributes items = message.nested();
@@ -59,8 +59,8 @@ final class NftElementCodec {
       switch (from.type()) {
         case KEY -> key = readValue(from.nested());
         case DATA -> data = readValue(from.nested());
-        case TIMEOUT -> timeoutMs = from.number();
-        case EXPIRES -> endMs = listedAtMs + from.number();
+        case TIMEOUT -> timeoutMs = from.readNumber();
+        case EXPIRES -> endMs = listedAtMs + from.readNumber();
         case EXPRESSION -> limit |= NftElementLimits.limitNameOf(from.nested()).isPresent();
         case EXPRESSIONS -> limit |= NftElementLimits.findLimit(from.nested()).isPresent();
         default -> {
@@ -120,7 +120,7 @@ final class NftElementCodec {
       if (requests.sequence() == error.sequence()) {
         int offset = requests.position() + error.errorOffset();
         NetlinkAttributes attributes = requests.attributes();
-        return attributes.find(LIST) ? findRejectedKey(attributes.nested(), offset) : null;
+        return attributes.advanceTo(LIST) ? findRejectedKey(attributes.nested(), offset) : null;
       }
     }
     return null;

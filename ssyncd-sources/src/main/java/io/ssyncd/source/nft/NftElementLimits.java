@@ -34,7 +34,7 @@ final class NftElementLimits {
    * Returns the name of a netlink expression, or empty if the expression only collects statistics.
    */
   static Optional<String> limitNameOf(NetlinkAttributes expression) {
-    return Optional.of(expression.text(NAME)).filter(name -> !HARMLESS.contains(name));
+    return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));
   }
 
   /** Returns the kernel's name for the first limit among the words of nft output, if any. */

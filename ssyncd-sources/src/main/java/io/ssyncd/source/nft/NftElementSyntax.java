@@ -133,6 +133,6 @@ final class NftElementSyntax {
                     "nft printed an element that is not of type "
                         + types
                         + ": "
-                        + Redaction.quote(fields.toString())));
+                        + Redaction.markPrivate(fields.toString())));
   }
 }

@@ -73,7 +73,7 @@ final class NftMapRegistry {
   }
 
   /** Returns the trackers of the maps that the last discovery found. */
-  Collection<NftMapTracker> all() {
+  Collection<NftMapTracker> allTrackers() {
     return trackers.values();
   }
 
@@ -86,11 +86,11 @@ final class NftMapRegistry {
    * Returns whether the last scan of the same map instance saw the element; see {@link
    * NftSource#has}.
    */
-  boolean has(MapShape map, Bytes key) {
-    NftMapTracker followed = trackers.get(map.name());
-    return followed != null
-        && followed.shape().identity().equals(map.identity())
-        && followed.has(key);
+  boolean isElementKnown(MapShape map, Bytes key) {
+    NftMapTracker tracked = trackers.get(map.name());
+    return tracked != null
+        && tracked.shape().identity().equals(map.identity())
+        && tracked.isElementKnown(key);
   }
 
   /**
@@ -126,17 +126,17 @@ final class NftMapRegistry {
     long minPauseNanos = PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin);
     dueIfStaleAt = now + minPauseNanos;
     dueAt = now + Math.max(minPauseNanos, config.interval().toNanos());
-    Map<String, MapShape> followed = new TreeMap<>(matching);
-    followed.values().removeIf(map -> map.objection().isPresent());
+    Map<String, MapShape> tracked = new TreeMap<>(matching);
+    tracked.values().removeIf(map -> map.objection().isPresent());
     for (String name : Set.copyOf(trackers.keySet())) {
-      if (!followed.containsKey(name)) {
+      if (!tracked.containsKey(name)) {
         trackers.remove(name);
         log.warn(
             "The nftables map {} has disappeared. Its elements stay in the replicated state.",
             name);
       }
     }
-    followed.values().forEach(this::track);
+    tracked.values().forEach(this::track);
     beforeFirstDiscovery = false;
     if (now - missingCheckedAt >= MISSING_CHECK_NANOS) {
       missingCheckedAt = now;

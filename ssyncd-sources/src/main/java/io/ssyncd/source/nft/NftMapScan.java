@@ -42,7 +42,7 @@ final class NftMapScan {
     MapShape shape = map.shape();
     map.beginScan();
     from.list(shape, this::onElement);
-    boolean same = lookUpUnseen(from, Long.MAX_VALUE);
+    boolean same = lookUpUnseenElements(from, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -55,12 +55,12 @@ final class NftMapScan {
    *
    * @return false if the map was removed or re-created
    */
-  boolean checkExpiring(NftMaps from) throws IOException {
+  boolean lookUpExpiringElements(NftMaps from) throws IOException {
     map.beginExpiryCheck();
-    return lookUpUnseen(from, map.recordTimeMs() + map.lifetimeMs() * 3 / 4);
+    return lookUpUnseenElements(from, map.recordTimeMs() + map.lifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpUnseen(NftMaps from, long untilMs) throws IOException {
+  private boolean lookUpUnseenElements(NftMaps from, long untilMs) throws IOException {
     MapShape shape = map.shape();
     List<Bytes> missing = map.unseenKeys(LOOKUP_BATCH_SIZE, untilMs);
     while (!missing.isEmpty()) {

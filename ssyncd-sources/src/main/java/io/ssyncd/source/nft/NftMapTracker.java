@@ -236,7 +236,7 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
-          || !(isLeftOver(record) || predatesWatermark(record))
+          || !(predatesDeletion(record) || predatesClearOrPurge(record))
           || markOutdated(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
@@ -270,7 +270,7 @@ final class NftMapTracker {
     }
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
-        ? isLeftOver(record) || predatesWatermark(record)
+        ? predatesDeletion(record) || predatesClearOrPurge(record)
         : endMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
@@ -294,7 +294,7 @@ final class NftMapTracker {
    * Returns whether the local element was last used before the cluster deleted its record, for
    * example under another leader.
    */
-  private boolean isLeftOver(OpaqueRecord local) {
+  private boolean predatesDeletion(OpaqueRecord local) {
     OptionalLong dropped = reporter.table().droppedAtMs(local.key());
     return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
   }
@@ -303,7 +303,7 @@ final class NftMapTracker {
    * Returns whether the element was last used before the latest clear or purge of its map, which
    * may have happened while this daemon was down.
    */
-  private boolean predatesWatermark(OpaqueRecord local) {
+  private boolean predatesClearOrPurge(OpaqueRecord local) {
     OptionalLong watermark = reporter.table().dropWatermarkMs(local.key().scope());
     return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
   }
@@ -381,7 +381,7 @@ final class NftMapTracker {
    * Returns whether the element was present and current at the last check, or its deletion is still
    * being replicated.
    */
-  synchronized boolean has(Bytes key) {
+  synchronized boolean isElementKnown(Bytes key) {
     int index = known.find(key);
     return index >= 0 && !known.hasFlag(index, OUTDATED) || reporter.isDeleting(toRecordKey(key));
   }

@@ -59,7 +59,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
   @Override
   public void newFlow(Flow flow) {
     flows.incrementAndGet();
-    for (NftMapTracker map : registry.all()) {
+    for (NftMapTracker map : registry.allTrackers()) {
       List<Bytes> unknown =
           FlowKeys.candidateKeys(map.shape().key(), flow).stream()
               .filter(map::isUnknownOrExpired)

@@ -120,8 +120,8 @@ final class NftPoller implements Runnable {
    * Returns whether this poller is replicating changes and saw the element in its last scan; see
    * {@link NftSource#has}.
    */
-  boolean has(MapShape map, Bytes key) {
-    return !stopped && !reporter.isStandby() && registry.has(map, key);
+  boolean isElementKnown(MapShape map, Bytes key) {
+    return !stopped && !reporter.isStandby() && registry.isElementKnown(map, key);
   }
 
   @Override
@@ -171,7 +171,7 @@ final class NftPoller implements Runnable {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        registry.all().forEach(NftMapTracker::requestResync);
+        registry.allTrackers().forEach(NftMapTracker::requestResync);
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -216,7 +216,7 @@ final class NftPoller implements Runnable {
         health.retain(code, registry.names());
       }
     }
-    for (NftMapTracker map : registry.all()) {
+    for (NftMapTracker map : registry.allTrackers()) {
       long now = System.nanoTime();
       boolean due = schedule.due(map.shape().name(), now) - now <= 0;
       if ((due || map.isExpiryCheckDue(now)) && !reporter.isDropped()) {
@@ -246,7 +246,7 @@ final class NftPoller implements Runnable {
       NftMaps from = openMapsIfNeeded();
       long begin = costClockNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
-      boolean same = fullScan ? scan.scanAll(from) : scan.checkExpiring(from);
+      boolean same = fullScan ? scan.scanAll(from) : scan.lookUpExpiringElements(from);
       long cost = costClockNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);

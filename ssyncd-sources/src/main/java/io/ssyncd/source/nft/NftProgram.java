@@ -53,7 +53,7 @@ final class NftProgram {
    *
    * @return nft's error lines; empty on success
    */
-  List<String> apply(String text) throws IOException {
+  List<String> applyScript(String text) throws IOException {
     return run(List.of("-f", "-"), text, line -> {});
   }
 
@@ -78,7 +78,7 @@ final class NftProgram {
       child.killAfter(TIMEOUT);
       List<String> errorLines = communicate(child.process(), input, output);
       int exit = child.process().waitFor();
-      if (child.timedOut()) {
+      if (child.hasTimedOut()) {
         throw new IOException(
             program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }

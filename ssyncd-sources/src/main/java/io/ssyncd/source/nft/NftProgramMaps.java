@@ -158,7 +158,9 @@ final class NftProgramMaps implements NftMaps {
       text.formatIfUnexpired(element)
           .ifPresent(each -> script.add("create element " + map.name(), element.key(), each));
     }
-    return script.isEmpty() ? List.of() : parseRefusals(map, script, nft.apply(script.build()));
+    return script.isEmpty()
+        ? List.of()
+        : parseRefusals(map, script, nft.applyScript(script.build()));
   }
 
   private List<Refusal> parseRefusals(

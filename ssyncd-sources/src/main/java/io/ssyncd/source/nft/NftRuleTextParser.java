@@ -27,7 +27,7 @@ final class NftRuleTextParser {
   void parseLine(String line) {
     Matcher start = CHAIN.matcher(line);
     if (start.matches()) {
-      chain = graph.chain(start.group(1));
+      chain = graph.getOrCreateChain(start.group(1));
     } else if (line.equals("\t}")) {
       chain = null;
     } else if (chain != null) {
@@ -60,6 +60,6 @@ final class NftRuleTextParser {
   }
 
   TableRules rules() {
-    return graph.rules();
+    return graph.summarizeActiveRules();
   }
 }

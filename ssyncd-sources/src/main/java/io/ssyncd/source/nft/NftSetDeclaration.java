@@ -55,13 +55,13 @@ record NftSetDeclaration(
     Optional<String> limit = Optional.empty();
     while (from.next()) {
       switch (from.type()) {
-        case TABLE_ATTRIBUTE -> table = from.text();
-        case NAME_ATTRIBUTE -> name = from.text();
-        case 3 -> flags = (int) from.number();
-        case 4, 5, 6, 7 -> types[from.type() - 4] = (int) from.number();
-        case 9 -> size = (int) from.nested().number(1);
-        case 11 -> timeoutMs = from.number();
-        case 16 -> handle = from.number();
+        case TABLE_ATTRIBUTE -> table = from.readString();
+        case NAME_ATTRIBUTE -> name = from.readString();
+        case 3 -> flags = (int) from.readNumber();
+        case 4, 5, 6, 7 -> types[from.type() - 4] = (int) from.readNumber();
+        case 9 -> size = (int) from.nested().readNumber(1);
+        case 11 -> timeoutMs = from.readNumber();
+        case 16 -> handle = from.readNumber();
         case 17 -> limit = NftElementLimits.limitNameOf(from.nested());
         case 18 -> limit = NftElementLimits.findLimit(from.nested());
         default -> {
@@ -90,7 +90,7 @@ record NftSetDeclaration(
    *
    * @param tableHandle the kernel's ID for the table, which is never reused
    */
-  MapShape toShape(long tableHandle) {
+  MapShape toMapShape(long tableHandle) {
     return new MapShape(
         name.toString(),
         tableHandle + "." + handle,

@@ -168,7 +168,7 @@ public final class NftSource implements SessionSource {
    */
   public boolean has(MapShape map, Bytes key) {
     NftPoller current = poller;
-    return current != null && current.has(map, key);
+    return current != null && current.isElementKnown(map, key);
   }
 
   @Override

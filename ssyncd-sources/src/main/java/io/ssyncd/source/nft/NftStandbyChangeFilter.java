@@ -50,7 +50,7 @@ final class NftStandbyChangeFilter {
   SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     boolean live =
         NftEntry.of(replicated).filter(entry -> entry.endMs() > local.usedMs()).isPresent();
-    if (!live || !created.isUnsettled(local.key(), local.usedMs())) {
+    if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {
       return local;
     }
     // Make the replicated record newer than the local element by more than the expiry tolerance, so

@@ -11,7 +11,7 @@ final class ImportNotes {
 
   private ImportNotes() {}
 
-  static List<String> of(ImportReport report) {
+  static List<String> buildNotes(ImportReport report) {
     List<String> notes = new ArrayList<>();
     ImportReport.Time time = report.time();
     ImportReport.Counts recent = report.counts().get(Kind.RECENT);

@@ -34,7 +34,7 @@ final class ImportPendingDeletions {
    * @param masterLastUsedMs when the record was last used, as far as the legacy master knew when it
    *     deleted the record
    */
-  void hold(SessionKey key, long dueMs, long masterLastUsedMs) {
+  void add(SessionKey key, long dueMs, long masterLastUsedMs) {
     if (pending.containsKey(key)) {
       return;
     }

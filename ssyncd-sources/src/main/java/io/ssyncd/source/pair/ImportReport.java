@@ -83,6 +83,6 @@ public record ImportReport(
 
   /** Returns messages for the operator about uncertain or suspicious results. */
   public List<String> notes() {
-    return ImportNotes.of(this);
+    return ImportNotes.buildNotes(this);
   }
 }

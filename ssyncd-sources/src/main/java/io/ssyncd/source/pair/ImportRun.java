@@ -269,7 +269,7 @@ public final class ImportRun {
             e.getMessage());
         throw new MasterLostException(String.valueOf(e.getMessage()), e);
       }
-      tick(progress);
+      runPeriodicTasks(progress);
     }
   }
 
@@ -306,7 +306,7 @@ public final class ImportRun {
     }
   }
 
-  private void tick(Progress progress) throws IOException, ImportOverException {
+  private void runPeriodicTasks(Progress progress) throws IOException, ImportOverException {
     long now = System.nanoTime();
     boolean before = dump.endReason() != DumpEnd.How.NOT_YET;
     boolean ended = dump.checkQuietPeriod(now) != DumpEnd.How.NOT_YET;
@@ -349,16 +349,16 @@ public final class ImportRun {
     return new ImportReport(
         name,
         outageTimer.isConnected(),
-        importer.connections(),
+        importer.connectionCount(),
         lastError,
         Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
         dump.endReason(),
         importer.counts(),
-        importer.importedKeys().counts(),
+        importer.importedKeys().countsByScope(),
         dump.endReason() == DumpEnd.How.NOT_YET
             ? 0
-            : importer.importedKeys().countNotSeenSince(importer.connections()),
-        importer.clears(),
+            : importer.importedKeys().countNotSeenSince(importer.connectionCount()),
+        importer.clearFrameCount(),
         importer.clockEstimates(),
         into.refused());
   }

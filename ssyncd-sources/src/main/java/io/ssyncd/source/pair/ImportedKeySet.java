@@ -45,7 +45,7 @@ final class ImportedKeySet {
   void remove(SessionKey key) {
     if (lastConnectionByKey.remove(key) != null) {
       countByGroup.computeIfPresent(
-          ImportRecordGroup.of(key), (part, count) -> count == 1 ? null : count - 1);
+          ImportRecordGroup.of(key), (group, count) -> count == 1 ? null : count - 1);
       countByScope.computeIfPresent(key.scope(), (scope, count) -> count == 1 ? null : count - 1);
     }
   }
@@ -55,12 +55,12 @@ final class ImportedKeySet {
   }
 
   /** Returns the number of tracked keys in one Pound service or xt_recent table. */
-  int count(ImportRecordGroup part) {
-    return countByGroup.getOrDefault(part, 0);
+  int count(ImportRecordGroup group) {
+    return countByGroup.getOrDefault(group, 0);
   }
 
   /** Returns the number of tracked keys in each farm and table. */
-  SortedMap<Scope, Integer> counts() {
+  SortedMap<Scope, Integer> countsByScope() {
     return new TreeMap<>(countByScope);
   }
 

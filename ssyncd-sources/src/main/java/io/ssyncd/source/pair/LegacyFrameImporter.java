@@ -68,7 +68,7 @@ final class LegacyFrameImporter {
   }
 
   /** Returns the number of connections to the legacy master so far. */
-  int connections() {
+  int connectionCount() {
     return connection;
   }
 
@@ -181,7 +181,7 @@ final class LegacyFrameImporter {
   }
 
   private void onDeletion(SessionKey key, Deletion deletion) throws ImportOverException {
-    boolean waits = key instanceof RecentKey recent && entries.has(recent);
+    boolean waits = key instanceof RecentKey recent && entries.isTracked(recent);
     if (keyMapper.findReplicated(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
@@ -189,7 +189,7 @@ final class LegacyFrameImporter {
     if (deletion == Deletion.IMMEDIATE) {
       remove(key);
     } else {
-      pendingDeletions.hold(
+      pendingDeletions.add(
           key, clock.steadyMillis() + options.deleteHold().toMillis(), masterLastUsedMs(key));
     }
   }
@@ -204,7 +204,8 @@ final class LegacyFrameImporter {
             ? sessions.masterLastAccessMs(http)
             : entries.masterLastSeenMs((RecentKey) key);
     SessionRecord replicated = keyMapper.findReplicated(key);
-    return masterTime.orElseGet(() -> replicated == null ? clock.millis() : usedMs(replicated));
+    return masterTime.orElseGet(
+        () -> replicated == null ? clock.millis() : lastUsedMsWithTolerance(replicated));
   }
 
   /**
@@ -213,10 +214,11 @@ final class LegacyFrameImporter {
    */
   private boolean wasUsedAfterMaster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicated(key);
-    return replicated != null && usedMs(replicated) > pendingDeletions.masterLastUsedMs(key);
+    return replicated != null
+        && lastUsedMsWithTolerance(replicated) > pendingDeletions.masterLastUsedMs(key);
   }
 
-  private static long usedMs(SessionRecord record) {
+  private static long lastUsedMsWithTolerance(SessionRecord record) {
     // Imported xt_recent times are accurate only to a second, so subtract that tolerance.
     return record instanceof HttpSession session
         ? session.lastAccessMs()
@@ -291,7 +293,7 @@ final class LegacyFrameImporter {
     return key instanceof HttpKey ? sessions.counters : entries.counters;
   }
 
-  long clears() {
+  long clearFrameCount() {
     return clears;
   }
 

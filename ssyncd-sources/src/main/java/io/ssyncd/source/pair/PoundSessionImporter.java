@@ -86,8 +86,8 @@ final class PoundSessionImporter {
    * not tracked.
    */
   OptionalLong masterLastAccessMs(HttpKey key) {
-    Long told = masterLastAccessMs.get(key);
-    return told == null ? OptionalLong.empty() : OptionalLong.of(told);
+    Long lastAccessMs = masterLastAccessMs.get(key);
+    return lastAccessMs == null ? OptionalLong.empty() : OptionalLong.of(lastAccessMs);
   }
 
   void remove(HttpKey key) {

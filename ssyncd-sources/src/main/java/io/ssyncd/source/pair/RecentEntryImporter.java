@@ -99,7 +99,7 @@ final class RecentEntryImporter {
    * the capacity is reached.
    */
   boolean defer(PairFrame.Entry frame) {
-    RawEntry row = rowOfResponse(frame);
+    RawEntry row = storeDumpEntry(frame);
     if (row == null) {
       return false;
     }
@@ -166,7 +166,7 @@ final class RecentEntryImporter {
   }
 
   /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
-  private @Nullable RawEntry rowOfResponse(PairFrame.Entry frame) {
+  private @Nullable RawEntry storeDumpEntry(PairFrame.Entry frame) {
     return storeRawEntry(frame, /* live= */ false);
   }
 
@@ -225,7 +225,7 @@ final class RecentEntryImporter {
   }
 
   /** Returns whether the legacy master has sent this entry and the entry is still tracked. */
-  boolean has(RecentKey key) {
+  boolean isTracked(RecentKey key) {
     return rawEntries.containsKey(key);
   }
 

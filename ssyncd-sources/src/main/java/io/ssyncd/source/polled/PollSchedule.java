@@ -106,7 +106,7 @@ public final class PollSchedule {
   }
 
   private long batchingSlackNanos(Timing timing) {
-    long eighth = (long) standaloneIntervalNanos(timing) / 8;
+    long eighth = (long) intervalIgnoringOtherTablesNanos(timing) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 
@@ -219,14 +219,14 @@ public final class PollSchedule {
   private long scanIntervalNanos(Timing timing) {
     double share = 0;
     for (Timing each : tables.values()) {
-      share += each.cost() / standaloneIntervalNanos(each);
+      share += each.cost() / intervalIgnoringOtherTablesNanos(each);
     }
-    long pause = (long) (standaloneIntervalNanos(timing) * Math.max(1, share / maxShare));
+    long pause = (long) (intervalIgnoringOtherTablesNanos(timing) * Math.max(1, share / maxShare));
     long warmUp = Math.max(WARM_UP_NANOS, (long) (timing.cost() / WARM_UP_SHARE));
     return timing.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double standaloneIntervalNanos(Timing timing) {
+  private double intervalIgnoringOtherTablesNanos(Timing timing) {
     long wanted =
         timing.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)

@@ -57,7 +57,7 @@ public final class RecentlyCreatedRecords {
    * Returns whether this host created the record less than {@link #SETTLE_TIME} before {@code
    * usedMs}.
    */
-  public synchronized boolean isUnsettled(SessionKey key, long usedMs) {
+  public synchronized boolean wasCreatedRecently(SessionKey key, long usedMs) {
     Entry entry = entries.get(key);
     return entry != null && usedMs < entry.createdMs() + SETTLE_TIME.toMillis();
   }

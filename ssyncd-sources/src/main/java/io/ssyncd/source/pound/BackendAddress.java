@@ -42,7 +42,7 @@ final class BackendAddress {
       }
       bytes[i] = (byte) value;
     }
-    return of(bytes);
+    return fromBytes(bytes);
   }
 
   private static Optional<InetAddress> parseIpv6(String text) {
@@ -61,7 +61,7 @@ final class BackendAddress {
     }
   }
 
-  private static Optional<InetAddress> of(byte[] bytes) {
+  private static Optional<InetAddress> fromBytes(byte[] bytes) {
     try {
       return Optional.of(InetAddress.getByAddress(bytes));
     } catch (UnknownHostException e) {

@@ -51,14 +51,14 @@ final class DumpEndDetector {
    * part of the dump.
    */
   boolean isRequestUnread() {
-    return step == Step.ASKED && requestReadNanos == null;
+    return step == Step.REQUESTED && requestReadNanos == null;
   }
 
   private enum Step {
-    ASKED,
-    MARKED,
+    REQUESTED,
+    MARKER_SENT,
     DRAINING,
-    QUIETING,
+    AWAITING_SILENCE,
     DONE
   }
 
@@ -73,7 +73,7 @@ final class DumpEndDetector {
   private final @Nullable HttpKey canary;
   private final long quietNanos;
   private final CompletableFuture<Dump> result = new CompletableFuture<>();
-  private Step step = Step.ASKED;
+  private Step step = Step.REQUESTED;
   private boolean canarySeen;
   private long frames;
   private long remaining;
@@ -135,12 +135,12 @@ final class DumpEndDetector {
       remaining -= bytes;
     }
     switch (step) {
-      case ASKED -> sendMarkerIfReady(nowNanos, socket);
-      case MARKED -> checkMarkerRead(socket);
+      case REQUESTED -> sendMarkerIfReady(nowNanos, socket);
+      case MARKER_SENT -> startDrainingIfMarkerRead(socket);
       default -> {}
     }
     boolean drained = step == Step.DRAINING && remaining <= 0;
-    boolean quiet = step == Step.QUIETING && nowNanos - lastBytesNanos >= quietNanos;
+    boolean quiet = step == Step.AWAITING_SILENCE && nowNanos - lastBytesNanos >= quietNanos;
     if (!drained && !quiet) {
       return null;
     }
@@ -151,18 +151,18 @@ final class DumpEndDetector {
   private void sendMarkerIfReady(long nowNanos, DumpSocket socket) throws IOException {
     OptionalInt unsent = socket.sendQueueBytes();
     if (unsent.isEmpty()) {
-      step = Step.QUIETING;
+      step = Step.AWAITING_SILENCE;
     } else if (unsent.getAsInt() == 0) {
-      long taken = requestReadNanos == null ? nowNanos : requestReadNanos;
-      requestReadNanos = taken;
-      boolean apart = canarySeen || nowNanos - taken >= MARKER_DELAY_NANOS;
+      long readNanos = requestReadNanos == null ? nowNanos : requestReadNanos;
+      requestReadNanos = readNanos;
+      boolean apart = canarySeen || nowNanos - readNanos >= MARKER_DELAY_NANOS;
       if (apart && socket.trySendMarker()) {
-        step = Step.MARKED;
+        step = Step.MARKER_SENT;
       }
     }
   }
 
-  private void checkMarkerRead(DumpSocket socket) {
+  private void startDrainingIfMarkerRead(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
     // Check for a hang-up after reading the queue size, because the kernel also empties the send
     // queue when Pound dies.
@@ -171,7 +171,7 @@ final class DumpEndDetector {
     }
     OptionalInt unread = socket.receiveQueueBytes();
     if (unread.isEmpty()) {
-      step = Step.QUIETING;
+      step = Step.AWAITING_SILENCE;
     } else {
       step = Step.DRAINING;
       remaining = unread.getAsInt();

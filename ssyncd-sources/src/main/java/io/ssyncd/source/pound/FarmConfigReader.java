@@ -80,7 +80,7 @@ final class FarmConfigReader {
             globalBackends.addAll(global.backends());
           }
         }
-        case "ignorecase" -> ignoreCase = line.isOne();
+        case "ignorecase" -> ignoreCase = line.isArgumentOne();
         default -> skipDirective(line, null);
       }
     }
@@ -122,8 +122,8 @@ final class FarmConfigReader {
         default -> skipDirective(line, block);
       }
     }
-    require(!address.isEmpty(), block, "Address");
-    require(port != 0, block, "Port");
+    requireDirective(!address.isEmpty(), block, "Address");
+    requireDirective(port != 0, block, "Port");
     digest.endListener(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
@@ -173,8 +173,8 @@ final class FarmConfigReader {
             requests.add(parseOrUrls(line) + (serviceIgnoreCase ? " in any case" : ""));
         case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
         case "headrequire", "headdeny" -> requests.add(line.normalized());
-        case "disabled" -> disabled = line.isOne();
-        case "ignorecase" -> serviceIgnoreCase = line.isOne();
+        case "disabled" -> disabled = line.isArgumentOne();
+        case "ignorecase" -> serviceIgnoreCase = line.isArgumentOne();
         default -> skipDirective(line, block);
       }
     }
@@ -203,9 +203,9 @@ final class FarmConfigReader {
         default -> skipDirective(line, block);
       }
     }
-    require(!address.isEmpty(), block, "Address");
+    requireDirective(!address.isEmpty(), block, "Address");
     Backend backend = Backend.of(address, port, disabled);
-    require(port != 0 || backend.kind() == BackendKind.SOCKET, block, "Port");
+    requireDirective(port != 0 || backend.kind() == BackendKind.SOCKET, block, "Port");
     return backend;
   }
 
@@ -252,9 +252,9 @@ final class FarmConfigReader {
         default -> skipDirective(line, block);
       }
     }
-    require(type != SessionType.NONE, block, "Type");
-    require(ttl != 0, block, "TTL");
-    require(!type.hasId() || !id.isEmpty(), block, "ID");
+    requireDirective(type != SessionType.NONE, block, "Type");
+    requireDirective(ttl != 0, block, "TTL");
+    requireDirective(!type.hasId() || !id.isEmpty(), block, "ID");
     return new SessionSettings(type, ttl, id);
   }
 
@@ -293,7 +293,7 @@ final class FarmConfigReader {
     return true;
   }
 
-  private static void require(boolean present, PoundConfigLine block, String what)
+  private static void requireDirective(boolean present, PoundConfigLine block, String what)
       throws FarmConfigException {
     if (!present) {
       throw block.syntaxError("the " + block.directive() + " block has no " + what);

@@ -137,10 +137,10 @@ public final class FrameDecoder {
 
   private void emitFrame(int length, Consumer<Frame> out) {
     offset += length;
-    Frame whole = frame;
+    Frame completed = frame;
     frame = null;
-    if (whole != null) {
-      out.accept(whole);
+    if (completed != null) {
+      out.accept(completed);
     }
   }
 

@@ -118,7 +118,7 @@ public final class MaintenanceLink {
       return;
     }
     try {
-      PoundOverrides now = PoundOverrides.of(farm, poundctl.readDisabledState());
+      PoundOverrides now = PoundOverrides.fromDisabledFlags(farm, poundctl.readDisabledState());
       if (link.currentConnection()
           // Use the result only if the connection is unchanged. Otherwise the result may come from
           // a restarted Pound.
@@ -128,7 +128,7 @@ public final class MaintenanceLink {
       }
       failure = now.isComplete() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
-      fail("cannot read which services and backends are disabled in Pound", e);
+      recordFailure("cannot read which services and backends are disabled in Pound", e);
     }
   }
 
@@ -157,7 +157,8 @@ public final class MaintenanceLink {
       applied = now;
       failure = null;
     } catch (IOException e) {
-      fail("cannot disable the services and backends that were disabled in the leader's Pound", e);
+      recordFailure(
+          "cannot disable the services and backends that were disabled in the leader's Pound", e);
     }
     return changed;
   }
@@ -174,7 +175,7 @@ public final class MaintenanceLink {
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
-      fail("cannot read which services and backends are disabled in Pound", e);
+      recordFailure("cannot read which services and backends are disabled in Pound", e);
       return List.of();
     }
   }
@@ -210,7 +211,7 @@ public final class MaintenanceLink {
             + " limit are lost at a failover.");
   }
 
-  private void fail(String encodedOverrides, IOException e) {
+  private void recordFailure(String encodedOverrides, IOException e) {
     Warning now =
         WarningCatalogue.MAINTENANCE_UNKNOWN.with(
             "Farm " + link.config().farm() + ": " + encodedOverrides + ": " + e.getMessage());

@@ -99,7 +99,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * Returns whether the argument is 1. Accepts any other argument, because other Pound releases may
    * use a different syntax.
    */
-  boolean isOne() {
+  boolean isArgumentOne() {
     return value().equals("1");
   }
 

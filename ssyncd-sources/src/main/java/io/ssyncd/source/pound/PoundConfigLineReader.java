@@ -166,7 +166,8 @@ final class PoundConfigLineReader {
       // The times are read again because the file may have been modified during the read.
       recordFileTimes(file);
     } catch (IOException e) {
-      throw new FarmConfigException(from + ": " + file + " cannot be read: " + reason(e));
+      throw new FarmConfigException(
+          from + ": " + file + " cannot be read: " + describeReadError(e));
     }
     String problem = findEncodingProblem(content);
     if (problem != null) {
@@ -237,7 +238,7 @@ final class PoundConfigLineReader {
         }
       }
     } catch (IOException | DirectoryIteratorException e) {
-      throw line.syntaxError(directory + " cannot be read: " + reason(e));
+      throw line.syntaxError(directory + " cannot be read: " + describeReadError(e));
     }
     // Sort in reverse, because open files form a stack and the last one opened is read first.
     included.sort(
@@ -247,7 +248,7 @@ final class PoundConfigLineReader {
     }
   }
 
-  private static String reason(Exception e) {
+  private static String describeReadError(Exception e) {
     return e instanceof NoSuchFileException
         ? "no such file or directory"
         : e instanceof AccessDeniedException ? "permission denied" : e.toString();

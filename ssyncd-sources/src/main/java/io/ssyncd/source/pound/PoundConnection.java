@@ -38,7 +38,7 @@ public final class PoundConnection {
   private final PoundFrameHandler frames;
   private final FrameDecoder decoder;
   private final PoundFrameSender sender;
-  private final DumpWire wire = new DumpWire();
+  private final ConnectionDumpSocket wire = new ConnectionDumpSocket();
   private final ReentrantLock dumpRequestLock = new ReentrantLock();
   private volatile boolean stopRequested;
   private volatile @Nullable DumpEndDetector dump;
@@ -178,7 +178,7 @@ public final class PoundConnection {
     boolean onDumpComplete(Dump dump);
   }
 
-  private final class DumpWire implements DumpEndDetector.DumpSocket {
+  private final class ConnectionDumpSocket implements DumpEndDetector.DumpSocket {
     private int lastUnsent = Integer.MAX_VALUE;
 
     @Override
@@ -326,7 +326,7 @@ public final class PoundConnection {
             config.dumpQuiet().toNanos(),
             System.nanoTime());
     progressNanos = System.nanoTime();
-    boolean asked = false;
+    boolean requestSent = false;
     try {
       sender.sendControlFrames(
           to -> {
@@ -335,9 +335,9 @@ public final class PoundConnection {
             sendsBeforeDump = sends.get();
             dump = next;
           });
-      asked = true;
+      requestSent = true;
     } finally {
-      if (!asked) {
+      if (!requestSent) {
         // The request was not sent, so the lack of a response must not be mistaken for an empty
         // dump.
         dump = null;

@@ -34,7 +34,7 @@ final class PoundDeletionPolicy {
   boolean onDeletion(HttpKey key, @Nullable HttpSession last) {
     HostClock clock = link.config().clock();
     boolean expired = last != null && link.farm().isExpired(last, clock);
-    if (!expired && mayHaveExpiredByStep(key, last, clock)) {
+    if (!expired && mayHaveExpiredByClockStep(key, last, clock)) {
       pendingDeletions.countDiscarded();
       return false;
     }
@@ -48,7 +48,8 @@ final class PoundDeletionPolicy {
    * that like any other deletion. Such a session stays in the cluster until {@link
    * PoundExpirySweep} removes it.
    */
-  private boolean mayHaveExpiredByStep(HttpKey key, @Nullable HttpSession last, HostClock clock) {
+  private boolean mayHaveExpiredByClockStep(
+      HttpKey key, @Nullable HttpSession last, HostClock clock) {
     long ttlMs = link.farm().ttlMs(key);
     if (last == null) {
       return clock.wasSetForwardWithin(ttlMs);

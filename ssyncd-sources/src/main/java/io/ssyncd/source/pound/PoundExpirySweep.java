@@ -37,7 +37,7 @@ final class PoundExpirySweep {
    * Returns how many sessions were kept because a forward clock step may have made them look
    * expired.
    */
-  int sparedByClockStep() {
+  int countPostponedByClockStep() {
     return sparedByClockStep;
   }
 

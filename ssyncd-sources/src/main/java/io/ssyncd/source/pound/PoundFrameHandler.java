@@ -103,11 +103,11 @@ final class PoundFrameHandler {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
       onSession(
-          time.toCluster(add.session()),
+          time.toClusterTime(add.session()),
           activeDump,
           activeDump != null ? Origin.DUMP : Origin.EVENT);
     } else if (frame instanceof Frame.Update update) {
-      onSession(time.toCluster(update.session()), activeDump, Origin.EVENT);
+      onSession(time.toClusterTime(update.session()), activeDump, Origin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       onDeletion(delete, activeDump);
     } else {
@@ -138,9 +138,9 @@ final class PoundFrameHandler {
       late.incrementAndGet();
       return;
     }
-    Mirrored held = mirror.put(session, generation.get());
-    if (held != null) {
-      listener.onSessionReported(held, origin == Origin.DUMP);
+    Mirrored mirrored = mirror.put(session, generation.get());
+    if (mirrored != null) {
+      listener.onSessionReported(mirrored, origin == Origin.DUMP);
     }
   }
 

@@ -110,7 +110,7 @@ public final class PoundLink implements AutoCloseable {
   public PoundConnection connection() throws LinkException {
     PoundConnection now = connection;
     if (now == null) {
-      Warning why = health.problem();
+      Warning why = health.connectionProblem();
       throw why == null
           ? new LinkException(
               WarningCatalogue.POUND_UNREACHABLE.code(), path + ": not connected to Pound yet")
@@ -129,8 +129,8 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns why there is no connection; null if there is one, or no attempt has failed yet. */
-  @Nullable Warning problem() {
-    return health.problem();
+  @Nullable Warning connectionProblem() {
+    return health.connectionProblem();
   }
 
   /** Returns the path of Pound's session socket. */

@@ -59,7 +59,7 @@ final class PoundLinkHealth {
   /**
    * Returns why there is no connection, or null if Pound is connected or no attempt has failed yet.
    */
-  @Nullable Warning problem() {
+  @Nullable Warning connectionProblem() {
     return problem;
   }
 

@@ -10,7 +10,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects a Pound that has died, hangs or sends no session events. Detection needs neither client
- * traffic nor a session dump. One thread calls {@link #check} a few times per second.
+ * traffic nor a session dump. One thread calls {@link #checkReadiness} a few times per second.
  *
  * <p>A stopped process is visible in {@code /proc}. Other hangs are detected with a ping, which is
  * a frame that Pound reads and ignores. Pound logs a line for each frame, so pings are rare if the
@@ -62,7 +62,7 @@ public final class PoundMonitor {
    * Returns whether Pound is running and sending session events. Pound's configuration is not
    * checked.
    */
-  public Readiness check() {
+  public Readiness checkReadiness() {
     long now = System.nanoTime();
     PoundConnection connection = link.currentConnection();
     if (connection == null) {
@@ -108,15 +108,15 @@ public final class PoundMonitor {
   }
 
   /**
-   * Reports a lost connection without waiting for {@link #check}. Never blocks, and may be called
-   * from any thread.
+   * Reports a lost connection without waiting for {@link #checkReadiness}. Never blocks, and may be
+   * called from any thread.
    */
   public Readiness connectionState() {
     return link.currentConnection() == null ? CONNECTING : Readiness.READY;
   }
 
   private Readiness readinessWhileDisconnected(long now) {
-    Warning problem = link.problem();
+    Warning problem = link.connectionProblem();
     boolean reconnecting =
         watched != null
             && now - connectedNanos < GRACE.toNanos()

@@ -36,7 +36,7 @@ final class PoundOverrides {
     this.complete = complete;
   }
 
-  private static PoundOverrides complete(Map<Label, Boolean> changes) {
+  private static PoundOverrides withAllChanges(Map<Label, Boolean> changes) {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
@@ -46,7 +46,7 @@ final class PoundOverrides {
   }
 
   /** Computes the differences between Pound's current disabled flags and its pound.cfg. */
-  static PoundOverrides of(PoundFarm farm, Map<Part, Boolean> state) {
+  static PoundOverrides fromDisabledFlags(PoundFarm farm, Map<Part, Boolean> state) {
     Map<Label, Boolean> changes = new LinkedHashMap<>();
     state.forEach(
         (component, disabled) -> {
@@ -135,7 +135,7 @@ final class PoundOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return complete(changes);
+    return withAllChanges(changes);
   }
 
   /**

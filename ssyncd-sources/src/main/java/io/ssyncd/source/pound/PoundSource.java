@@ -79,7 +79,7 @@ public final class PoundSource implements SessionSource {
       publisher.reset(to);
       binding.bind(now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::catchUp);
+    runOnWorker(this::publishDifferencesIfReady);
   }
 
   @Override
@@ -102,7 +102,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void startStandby(StandbyIntake to, long sinceMs) {
     StandbySessionPublisher next =
-        new StandbySessionPublisher(link, to, sinceMs, selectNaming(to.readsLabels()), created);
+        new StandbySessionPublisher(link, to, sinceMs, selectKeyScheme(to.readsLabels()), created);
     synchronized (lock) {
       publisher.reset(null);
       standby = next;
@@ -113,10 +113,14 @@ public final class PoundSource implements SessionSource {
   public SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     PoundFarm farm = link.farm().running();
     if (farm != null
-        && replicated instanceof HttpSession held
-        && created.isUnsettled(local.key(), local.usedMs())
-        && farm.refusal(held, local.usedMs()) == null) {
-      return new HttpSession(held.key(), held.backend(), held.address(), local.usedMs());
+        && replicated instanceof HttpSession replicatedSession
+        && created.wasCreatedRecently(local.key(), local.usedMs())
+        && farm.refusal(replicatedSession, local.usedMs()) == null) {
+      return new HttpSession(
+          replicatedSession.key(),
+          replicatedSession.backend(),
+          replicatedSession.address(),
+          local.usedMs());
     }
     return local;
   }
@@ -126,15 +130,15 @@ public final class PoundSource implements SessionSource {
    * positions. Runs on the worker thread, because the socket reader thread must not query the
    * cluster's state.
    */
-  private void refreshStandbyNaming() {
+  private void refreshStandbyKeyScheme() {
     StandbySessionPublisher current;
     synchronized (lock) {
       current = standby;
     }
     if (current != null) {
-      PoundKeyScheme now = selectNaming(current.intake().readsLabels());
+      PoundKeyScheme now = selectKeyScheme(current.intake().readsLabels());
       synchronized (lock) {
-        current.setNaming(now);
+        current.setKeyScheme(now);
       }
     }
   }
@@ -144,7 +148,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onCapacityAvailable();
     }
-    runOnWorker(this::catchUp);
+    runOnWorker(this::publishDifferencesIfReady);
   }
 
   private void runOnWorker(Runnable task) {
@@ -162,7 +166,7 @@ public final class PoundSource implements SessionSource {
    * Returns whether this source may publish the sessions of the given Pound process. If Pound was
    * restarted, requests once that the replicated sessions be written to the new process.
    */
-  private boolean verifyProcess(PeerProcess process) {
+  private boolean acceptProcessOrReportRestart(PeerProcess process) {
     Intake to;
     synchronized (lock) {
       to = publisher.intake();
@@ -187,14 +191,14 @@ public final class PoundSource implements SessionSource {
    * Publishes the differences between Pound and the replicated state. Does nothing without a usable
    * session dump, because the next dump triggers the comparison.
    */
-  private void catchUp() {
+  private void publishDifferencesIfReady() {
     PoundConnection now = link.currentConnection();
-    if (now == null || !verifyProcess(now.peer().process())) {
+    if (now == null || !acceptProcessOrReportRestart(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() != Dump.Liveness.DEAF) {
-      publishDifferences(selectNaming(), dump.generation());
+      publishDifferences(selectKeyScheme(), dump.generation());
     }
   }
 
@@ -204,15 +208,15 @@ public final class PoundSource implements SessionSource {
    * loaded configuration is unknown. Positions are usually the same on all members. A member with a
    * different order rejects a session whose backend address does not match.
    */
-  private PoundKeyScheme selectNaming() {
+  private PoundKeyScheme selectKeyScheme() {
     Intake to;
     synchronized (lock) {
       to = publisher.intake();
     }
-    return selectNaming(to != null && to.readsLabels());
+    return selectKeyScheme(to != null && to.readsLabels());
   }
 
-  private PoundKeyScheme selectNaming(boolean readsLabels) {
+  private PoundKeyScheme selectKeyScheme(boolean readsLabels) {
     PoundFarm running = link.farm().running();
     return running == null || !readsLabels
         ? new PoundKeyScheme.Positions()
@@ -223,16 +227,16 @@ public final class PoundSource implements SessionSource {
    * Moves the farm's replicated sessions to the keys that result from the services' current stable
    * IDs.
    */
-  private void relabel() {
+  private void migrateSessionKeys() {
     Intake to = activeIntake();
     if (to == null) {
       return;
     }
-    PoundKeyScheme naming;
+    PoundKeyScheme keyScheme;
     synchronized (lock) {
-      naming = publisher.naming();
+      keyScheme = publisher.keyScheme();
     }
-    if (naming instanceof PoundKeyScheme.Labels labels) {
+    if (keyScheme instanceof PoundKeyScheme.Labels labels) {
       SessionKeyMigration.migrate(
           labels.farm(),
           to.table(),
@@ -240,7 +244,7 @@ public final class PoundSource implements SessionSource {
           (from, here, now, isKnown) -> {
             synchronized (lock) {
               return publisher.state() == SessionChangePublisher.State.REPORTING
-                  && publisher.move(from, here, now, isKnown);
+                  && publisher.moveToNewKey(from, here, now, isKnown);
             }
           });
     }
@@ -254,26 +258,27 @@ public final class PoundSource implements SessionSource {
    * already deleted, because an inconclusive dump removes nothing from that copy. If Pound still
    * has such a session, the session's next event publishes it.
    */
-  private void publishDifferences(PoundKeyScheme naming, long sinceDump) {
+  private void publishDifferences(PoundKeyScheme keyScheme, long sinceDump) {
     Long run;
     Intake to;
     synchronized (lock) {
       // From here on the reader thread publishes changes itself, so no change is missed during the
       // comparison.
-      run = publisher.reporting(naming);
+      run = publisher.reporting(keyScheme);
       to = publisher.intake();
     }
     if (run == null || to == null) {
       return;
     }
     // The keys were migrated first, so that newer local sessions overwrite the migrated ones.
-    relabel();
+    migrateSessionKeys();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
-      HttpSession known = naming.findReplicated(table, key);
+      HttpSession known = keyScheme.findReplicated(table, key);
       HttpSession found = known == null ? link.mirror().get(key) : null;
       boolean leftover =
-          found != null && naming.toReplicatedSession(found).filter(table::isLeftover).isPresent();
+          found != null
+              && keyScheme.toReplicatedSession(found).filter(table::isLeftover).isPresent();
       synchronized (lock) {
         if (!publisher.reporting(run)) {
           return;
@@ -285,7 +290,7 @@ public final class PoundSource implements SessionSource {
         if (session.generation() < sinceDump) {
           session.setLastReplicated(null); // The replicated version of this session is unknown.
         } else {
-          publisher.compare(session, known, leftover && session.session().equals(found));
+          publisher.publishIfNewer(session, known, leftover && session.session().equals(found));
         }
       }
     }
@@ -302,22 +307,22 @@ public final class PoundSource implements SessionSource {
    */
   public void tick() {
     requestRewriteAfterClockStep();
-    refreshStandbyNaming();
-    resyncIfNamingChanged();
+    refreshStandbyKeyScheme();
+    resyncIfKeySchemeChanged();
     Intake to = activeIntake();
     if (to == null) {
       return;
     }
     List<HttpKey> unconfirmed;
-    PoundKeyScheme naming;
+    PoundKeyScheme keyScheme;
     synchronized (lock) {
       publisher.publishDueDeletes();
-      naming = publisher.naming();
+      keyScheme = publisher.keyScheme();
       unconfirmed = publisher.delayedDeletes().unconfirmedKeys();
     }
     TableView table = to.table();
     for (HttpKey key : unconfirmed) {
-      if (naming.toReplicatedKey(key).map(table::get).isEmpty()) {
+      if (keyScheme.toReplicatedKey(key).map(table::get).isEmpty()) {
         synchronized (lock) {
           publisher.delayedDeletes().markCommitted(key);
         }
@@ -334,7 +339,7 @@ public final class PoundSource implements SessionSource {
       rewriteRequestedAtError = OptionalLong.empty();
       return;
     }
-    OptionalLong error = OptionalLong.of(link.time().errorMs());
+    OptionalLong error = OptionalLong.of(link.time().clockOffsetMs());
     Intake to = error.equals(rewriteRequestedAtError) ? null : activeIntake();
     if (to == null) {
       return;
@@ -358,16 +363,16 @@ public final class PoundSource implements SessionSource {
    * That happens when all members start to support stable service IDs, or when Pound's loaded
    * configuration becomes known.
    */
-  private void resyncIfNamingChanged() {
-    PoundKeyScheme now = selectNaming();
+  private void resyncIfKeySchemeChanged() {
+    PoundKeyScheme now = selectKeyScheme();
     boolean changed;
     synchronized (lock) {
       changed =
           publisher.state() == SessionChangePublisher.State.REPORTING
-              && !publisher.naming().equals(now);
+              && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      catchUp();
+      publishDifferencesIfReady();
     }
   }
 
@@ -381,25 +386,25 @@ public final class PoundSource implements SessionSource {
       return;
     }
     PoundExpirySweep sweep = new PoundExpirySweep(link.farm(), link.mirror(), config);
-    List<HttpKey> outlived = sweep.outlived(to.table().records(scope));
-    if (sweep.sparedByClockStep() > 0) {
+    List<HttpKey> expiredKeys = sweep.outlived(to.table().records(scope));
+    if (sweep.countPostponedByClockStep() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
               + " may be younger than they appear.",
           config.farm(),
-          sweep.sparedByClockStep());
+          sweep.countPostponedByClockStep());
     }
-    for (HttpKey key : outlived) {
+    for (HttpKey key : expiredKeys) {
       synchronized (lock) {
         if (publisher.state() != SessionChangePublisher.State.REPORTING) {
           return;
         }
         if (sweep.isStillExpired(key)) {
-          publisher.expire(key, sweep.toPoundKey(key));
+          publisher.publishExpiry(key, sweep.toPoundKey(key));
         }
       }
     }
-    relabel();
+    migrateSessionKeys();
   }
 
   /**
@@ -437,7 +442,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.notAdopted();
+      return publisher.skippedExistingSessionCount();
     }
   }
 
@@ -477,8 +482,8 @@ public final class PoundSource implements SessionSource {
   private final class Listener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
-      boolean unused = verifyProcess(process);
-      runOnWorker(PoundSource.this::refreshStandbyNaming);
+      boolean unused = acceptProcessOrReportRestart(process);
+      runOnWorker(PoundSource.this::refreshStandbyKeyScheme);
     }
 
     @Override
@@ -502,7 +507,7 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      catchUp();
+      publishDifferencesIfReady();
       synchronized (lock) {
         publisher.onSessionsMissing(absent);
       }

@@ -50,7 +50,7 @@ final class PoundState {
    * Returns a map from each listener, service and backend to whether it is disabled, in output
    * order.
    */
-  static Map<Part, Boolean> read(InputStream from, long maxBytes) throws IOException {
+  static Map<Part, Boolean> parseDisabledFlags(InputStream from, long maxBytes) throws IOException {
     Map<Part, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);
     long bytesRead = 0;

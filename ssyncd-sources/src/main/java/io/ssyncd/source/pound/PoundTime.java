@@ -12,7 +12,7 @@ import java.util.TreeSet;
  */
 public final class PoundTime {
   /** The maximum number of past clock offsets to remember. The smallest offset is evicted first. */
-  private static final int MAX_EARLIER_ERRORS = 8;
+  private static final int MAX_PAST_OFFSETS = 8;
 
   /**
    * Clock differences below this value are not corrected, so a timestamp within it does not count
@@ -27,30 +27,30 @@ public final class PoundTime {
    * Past offsets of the wall clock from cluster time, in milliseconds. Pound may still hold
    * timestamps that were taken at any of them.
    */
-  private final NavigableSet<Long> errors = new TreeSet<>();
+  private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
 
   /**
    * The smallest offset of the wall clock from cluster time since Pound's sessions were last
    * rewritten.
    */
-  private long lowestErrorMs;
+  private long lowestOffsetMs;
 
   PoundTime(HostClock clock, FarmFile farm) {
     this.clock = clock;
     this.farm = farm;
-    this.lowestErrorMs = clock.errorMillis();
-    errors.add(lowestErrorMs);
+    this.lowestOffsetMs = clock.errorMillis();
+    pastOffsetsMs.add(lowestOffsetMs);
   }
 
   /**
    * Returns the wall clock's current offset from the cluster's time ({@link
    * HostClock#errorMillis}), and remembers the offset for later conversions.
    */
-  public synchronized long errorMs() {
+  public synchronized long clockOffsetMs() {
     long error = clock.errorMillis();
-    lowestErrorMs = Math.min(lowestErrorMs, error);
-    if (errors.add(error) && errors.size() > MAX_EARLIER_ERRORS) {
-      errors.pollFirst();
+    lowestOffsetMs = Math.min(lowestOffsetMs, error);
+    if (pastOffsetsMs.add(error) && pastOffsetsMs.size() > MAX_PAST_OFFSETS) {
+      pastOffsetsMs.pollFirst();
     }
     return error;
   }
@@ -60,25 +60,25 @@ public final class PoundTime {
    * in the future was taken before the clock stepped back, so it is converted with the clock offset
    * of that period.
    */
-  synchronized HttpSession toCluster(HttpSession session) {
-    long error = errorMs();
+  synchronized HttpSession toClusterTime(HttpSession session) {
+    long error = clockOffsetMs();
     long leastPossibleError = session.lastAccessMs() - clock.clusterMillis() - TOLERANCE_MS;
-    Long earlier = error < leastPossibleError ? errors.ceiling(leastPossibleError) : null;
-    return shifted(session, -(earlier == null ? error : earlier));
+    Long earlier = error < leastPossibleError ? pastOffsetsMs.ceiling(leastPossibleError) : null;
+    return shiftLastAccess(session, -(earlier == null ? error : earlier));
   }
 
   /**
    * Caps a session's timestamp at the current time before replication. Pound may hold future
    * timestamps from before this daemon started, and those would win every comparison.
    */
-  HttpSession notInFuture(HttpSession session) {
+  HttpSession capTimestampAtNow(HttpSession session) {
     long aheadMs = session.lastAccessMs() - clock.clusterMillis() / 1000 * 1000;
-    return aheadMs > TOLERANCE_MS ? shifted(session, -aheadMs) : session;
+    return aheadMs > TOLERANCE_MS ? shiftLastAccess(session, -aheadMs) : session;
   }
 
   /** Converts a session's timestamp from cluster time to Pound's clock. */
-  public HttpSession toPound(HttpSession session) {
-    return shifted(session, errorMs());
+  public HttpSession toPoundTime(HttpSession session) {
+    return shiftLastAccess(session, clockOffsetMs());
   }
 
   /**
@@ -87,7 +87,7 @@ public final class PoundTime {
    * rewriting a Pound that serves traffic.
    */
   public boolean needsRewrite() {
-    return agedByMs() > 0;
+    return significantForwardStepMs() > 0;
   }
 
   /**
@@ -95,31 +95,31 @@ public final class PoundTime {
    * Pound sees. Has an effect only while {@link #needsRewrite} is true.
    */
   public HttpSession withPoundAge(HttpSession session) {
-    return shifted(session, -agedByMs());
+    return shiftLastAccess(session, -significantForwardStepMs());
   }
 
-  private long agedByMs() {
-    long stepMs = stepMs();
+  private long significantForwardStepMs() {
+    long stepMs = forwardStepMs();
     PoundFarm known = stepMs == 0 ? null : farm.farm();
     return known != null && stepMs > known.shortestTtlMs() / 4 ? stepMs : 0;
   }
 
-  private synchronized long stepMs() {
-    long error = errorMs();
-    return error - lowestErrorMs;
+  private synchronized long forwardStepMs() {
+    long error = clockOffsetMs();
+    return error - lowestOffsetMs;
   }
 
   /**
    * Records that all sessions were rewritten to Pound.
    *
-   * @param errorAtStartMs the value of {@link #errorMs} before the write, so that a clock step
-   *     during the write is detected
+   * @param errorAtStartMs the value of {@link #clockOffsetMs} before the write, so that a clock
+   *     step during the write is detected
    */
   public synchronized void markRewritten(long errorAtStartMs) {
-    lowestErrorMs = errorAtStartMs;
+    lowestOffsetMs = errorAtStartMs;
   }
 
-  private static HttpSession shifted(HttpSession session, long byMs) {
+  private static HttpSession shiftLastAccess(HttpSession session, long byMs) {
     return byMs == 0
         ? session
         : new HttpSession(

@@ -84,7 +84,7 @@ public final class Poundctl {
    * same cases as {@link #list}.
    */
   Map<PoundState.Part, Boolean> readDisabledState() throws IOException, InterruptedException {
-    return run(List.of("-X", "-C"), from -> PoundState.read(from, maxOutputBytes));
+    return run(List.of("-X", "-C"), from -> PoundState.parseDisabledFlags(from, maxOutputBytes));
   }
 
   /** Runs a poundctl command and discards its output. Throws in the same cases as {@link #list}. */

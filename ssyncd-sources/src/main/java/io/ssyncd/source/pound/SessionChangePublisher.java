@@ -40,7 +40,7 @@ final class SessionChangePublisher {
   private @Nullable Intake lastIntake;
   private boolean skippingExistingSessions;
   private State state = State.STOPPED;
-  private PoundKeyScheme naming = new PoundKeyScheme.Positions();
+  private PoundKeyScheme keyScheme = new PoundKeyScheme.Positions();
   private long runId;
   private long publishedCount;
   private long throttledCount;
@@ -101,7 +101,7 @@ final class SessionChangePublisher {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
-    naming = by;
+    keyScheme = by;
     state = State.REPORTING;
     return runId;
   }
@@ -110,8 +110,8 @@ final class SessionChangePublisher {
    * Returns the key format of published sessions, which uses either stable IDs or pound.cfg
    * positions.
    */
-  PoundKeyScheme naming() {
-    return naming;
+  PoundKeyScheme keyScheme() {
+    return keyScheme;
   }
 
   /**
@@ -141,7 +141,7 @@ final class SessionChangePublisher {
    *
    * @param leftover see {@link io.ssyncd.table.TableView#isLeftover}
    */
-  void compare(Mirrored session, @Nullable HttpSession known, boolean leftover) {
+  void publishIfNewer(Mirrored session, @Nullable HttpSession known, boolean leftover) {
     HttpSession now = session.session();
     if (leftover) {
       session.setNotAdopted(now);
@@ -150,11 +150,11 @@ final class SessionChangePublisher {
     if (!newer) {
       session.setLastReplicated(known);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      adopt(session, known);
+      publishExistingSession(session, known);
     }
   }
 
-  private void adopt(Mirrored session, @Nullable HttpSession known) {
+  private void publishExistingSession(Mirrored session, @Nullable HttpSession known) {
     if (skippingExistingSessions) {
       session.setNotAdopted(session.session());
       notAdopted++;
@@ -162,7 +162,7 @@ final class SessionChangePublisher {
     if (session.session().equals(session.notAdopted())) {
       session.setLastReplicated(known);
     } else {
-      put(session);
+      publishSession(session);
     }
   }
 
@@ -183,7 +183,7 @@ final class SessionChangePublisher {
    * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
    * member became leader.
    */
-  long notAdopted() {
+  long skippedExistingSessionCount() {
     return intake == null ? 0 : notAdopted;
   }
 
@@ -211,7 +211,7 @@ final class SessionChangePublisher {
       return false;
     }
     if (shouldPublish(session, dumping)) {
-      put(session);
+      publishSession(session);
     } else {
       throttledCount++;
     }
@@ -261,7 +261,7 @@ final class SessionChangePublisher {
       return false;
     }
     if (deletes.onDeletion(key, last == null ? null : last.session())) {
-      delete(key);
+      publishDeletion(key);
       return false;
     }
     return true;
@@ -269,7 +269,7 @@ final class SessionChangePublisher {
 
   /** Publishes the delayed deletions that are now due. */
   void publishDueDeletes() {
-    delayedDeletes.dueKeys(config.clock().steadyMillis()).forEach(this::delete);
+    delayedDeletes.dueKeys(config.clock().steadyMillis()).forEach(this::publishDeletion);
   }
 
   /**
@@ -279,7 +279,7 @@ final class SessionChangePublisher {
    * @param local the session's key in the local Pound, or null if the local Pound has no matching
    *     service
    */
-  void expire(HttpKey replicated, @Nullable HttpKey local) {
+  void publishExpiry(HttpKey replicated, @Nullable HttpKey local) {
     if (local == null || !delayedDeletes.contains(local)) {
       expired++;
       offer(new Mutation.Delete(replicated));
@@ -295,12 +295,13 @@ final class SessionChangePublisher {
    *     session under the new key
    * @return false if the ingest queue is full
    */
-  boolean move(HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated) {
+  boolean moveToNewKey(
+      HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated) {
     Mirrored mirrored = link.mirror().find(local.key());
     HttpSession publishedCount = mirrored == null ? null : mirrored.lastReplicated();
     HttpSession newest =
         publishedCount != null && isNewer(publishedCount, local)
-            ? naming.toReplicatedSession(publishedCount).orElse(to)
+            ? keyScheme.toReplicatedSession(publishedCount).orElse(to)
             : to;
     boolean done = alreadyReplicated || delayedDeletes.isReported(local.key());
     return (done || offer(new Mutation.Put(newest))) && offer(new Mutation.Delete(from.key()));
@@ -311,28 +312,29 @@ final class SessionChangePublisher {
     return ahead > 0 || ahead == 0 && publishedCount.backend() != local.backend();
   }
 
-  private void put(Mirrored session) {
+  private void publishSession(Mirrored session) {
     HttpSession now = session.session();
-    HttpSession named = naming.toReplicatedSession(link.time().notInFuture(now)).orElse(null);
-    if (named == null) {
+    HttpSession replicatedForm =
+        keyScheme.toReplicatedSession(link.time().capTimestampAtNow(now)).orElse(null);
+    if (replicatedForm == null) {
       unknownServiceCount++; // The session's service or backend is not in pound.cfg.
-    } else if (offer(new Mutation.Put(named))) {
+    } else if (offer(new Mutation.Put(replicatedForm))) {
       session.setLastReplicated(now);
     }
   }
 
-  private void delete(HttpKey key) {
+  private void publishDeletion(HttpKey key) {
     if (state != State.REPORTING) {
       return;
     }
     if (link.mirror().contains(key)) {
       delayedDeletes.cancel(key);
     } else {
-      naming
+      keyScheme
           .toReplicatedKey(key)
-          .filter(named -> offer(new Mutation.Delete(named)))
+          .filter(replicatedForm -> offer(new Mutation.Delete(replicatedForm)))
           .ifPresentOrElse(
-              named -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
+              replicatedForm -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
     }
   }
 

@@ -17,20 +17,20 @@ final class StandbySessionPublisher {
   private final StandbyIntake intake;
   private final long sinceMs;
   private final RecentlyCreatedRecords created;
-  private PoundKeyScheme naming;
+  private PoundKeyScheme keyScheme;
 
   StandbySessionPublisher(
       PoundLink link,
       StandbyIntake intake,
       long sinceMs,
-      PoundKeyScheme naming,
+      PoundKeyScheme keyScheme,
       RecentlyCreatedRecords created) {
     this.link = link;
     this.intake = intake;
     // Round down, because session timestamps have one-second resolution. Both values are in cluster
     // time.
     this.sinceMs = sinceMs / 1000 * 1000;
-    this.naming = naming;
+    this.keyScheme = keyScheme;
     this.created = created;
   }
 
@@ -38,8 +38,8 @@ final class StandbySessionPublisher {
     return intake;
   }
 
-  void setNaming(PoundKeyScheme now) {
-    naming = now;
+  void setKeyScheme(PoundKeyScheme now) {
+    keyScheme = now;
   }
 
   void onSessionReported(Mirrored mirrored, boolean dumping) {
@@ -49,17 +49,18 @@ final class StandbySessionPublisher {
       return;
     }
     HttpSession sent = link.sent().get(session.key());
-    HttpSession named = naming.toReplicatedSession(session).orElse(null);
-    if (named == null || (dumping && isCoveredBy(session, sent))) {
+    HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
+    if (replicatedForm == null || (dumping && isCoveredBy(session, sent))) {
       return;
     }
     if (mirrored.previous() == null && sent == null) {
-      created.onCreated(named.key(), session.lastAccessMs());
+      created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
     // Skip throttling for a session that was recently created on this standby. Otherwise the local
     // copy would stay newer than the replicated one.
-    if (created.isUnsettled(named.key(), session.lastAccessMs()) || shouldPublish(mirrored)) {
-      intake.offer(named);
+    if (created.wasCreatedRecently(replicatedForm.key(), session.lastAccessMs())
+        || shouldPublish(mirrored)) {
+      intake.offer(replicatedForm);
       mirrored.setLastReplicated(session);
     }
   }
@@ -71,9 +72,9 @@ final class StandbySessionPublisher {
   void onSessionDeleted(HttpSession last) {
     if (!link.farm().isExpired(last, link.config().clock())) {
       long nowMs = link.config().clock().clusterMillis();
-      naming.toReplicatedKey(last.key()).ifPresent(key -> created.onDeleted(key, nowMs));
+      keyScheme.toReplicatedKey(last.key()).ifPresent(key -> created.onDeleted(key, nowMs));
     } else {
-      naming.toReplicatedKey(last.key()).ifPresent(created::onExpired);
+      keyScheme.toReplicatedKey(last.key()).ifPresent(created::onExpired);
     }
   }
 
@@ -82,7 +83,8 @@ final class StandbySessionPublisher {
    * count, because it was taken before the clock stepped back.
    */
   private boolean isFromCurrentStandbyPeriod(HttpSession session) {
-    return session.lastAccessMs() >= sinceMs && link.time().notInFuture(session).equals(session);
+    return session.lastAccessMs() >= sinceMs
+        && link.time().capTimestampAtNow(session).equals(session);
   }
 
   private boolean shouldPublish(Mirrored mirrored) {

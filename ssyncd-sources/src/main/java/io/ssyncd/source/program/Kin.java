@@ -18,7 +18,7 @@ public final class Kin {
    * all others.
    */
   public ProcessBuilder mark(ProcessBuilder builder) {
-    tracker.mark(builder.environment());
+    tracker.addMarkerTo(builder.environment());
     return builder;
   }
 

@@ -68,19 +68,19 @@ public final class ProgramRun {
   public End run() throws InterruptedException {
     String objection = ProgramFile.objection(command.get(0)).orElse(null);
     if (objection != null) {
-      return end(Result.NOT_STARTED, objection);
+      return buildResult(Result.NOT_STARTED, objection);
     }
     ChildProcess child;
     try {
       child = launch();
     } catch (IOException e) {
-      return end(Result.NOT_STARTED, String.valueOf(e.getMessage()));
+      return buildResult(Result.NOT_STARTED, String.valueOf(e.getMessage()));
     }
     try (InputStream from = child.process().getInputStream()) {
       return awaitExit(child, from);
     } catch (IOException e) {
       kill(child);
-      return end(Result.FAILED, "cannot read the program's output: " + e);
+      return buildResult(Result.FAILED, "cannot read the program's output: " + e);
     } catch (InterruptedException e) {
       kill(child);
       throw e;
@@ -111,7 +111,7 @@ public final class ProgramRun {
       producedOutput = output.drainAvailable(from);
       if (System.nanoTime() - until >= 0) {
         kill(child);
-        return end(
+        return buildResult(
             Result.TIMEOUT,
             "the program timed out after "
                 + timeout.toMillis()
@@ -120,7 +120,9 @@ public final class ProgramRun {
     }
     boolean unused = output.drainAvailable(from);
     int exit = child.process().exitValue();
-    return exit == 0 ? end(Result.OK, "") : end(Result.FAILED, describeExitCode(exit));
+    return exit == 0
+        ? buildResult(Result.OK, "")
+        : buildResult(Result.FAILED, describeExitCode(exit));
   }
 
   /** Describes an exit code. Like a shell, the JVM reports death by signal N as code 128 + N. */
@@ -130,7 +132,7 @@ public final class ProgramRun {
         : "the program exited with code " + exit;
   }
 
-  private End end(Result result, String text) {
+  private End buildResult(Result result, String text) {
     return new End(result, text, output.lines());
   }
 

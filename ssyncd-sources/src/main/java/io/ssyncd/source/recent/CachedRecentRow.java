@@ -104,7 +104,7 @@ final class CachedRecentRow {
   RecentEntry toEntry(String table, RecentRow now, JiffiesMoment moment) {
     RecentEntry base = written;
     if (base == null) {
-      return translate(table, now, moment);
+      return toWallClockEntry(table, now, moment);
     }
     int own = 0;
     while (own < now.stamps() && moment.width().since(now.stamp(own), writtenUntil) <= 0) {
@@ -112,7 +112,7 @@ final class CachedRecentRow {
     }
     if (own == 0) {
       written = null;
-      return translate(table, now, moment);
+      return toWallClockEntry(table, now, moment);
     }
     int fresh = now.stamps() - own;
     int ring = Math.max(DEFAULT_RING_SIZE, Math.max(base.stamps(), now.stamps()));
@@ -128,7 +128,7 @@ final class CachedRecentRow {
   /**
    * Converts a row that this member did not write to a replicated entry with wall-clock timestamps.
    */
-  static RecentEntry translate(String table, RecentRow row, JiffiesMoment moment) {
+  static RecentEntry toWallClockEntry(String table, RecentRow row, JiffiesMoment moment) {
     long[] stamps = new long[row.stamps()];
     for (int i = 0; i < stamps.length; i++) {
       stamps[i] = moment.toWallMs(row.stamp(i));

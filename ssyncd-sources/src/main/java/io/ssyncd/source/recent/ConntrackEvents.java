@@ -121,12 +121,12 @@ final class ConntrackEvents {
   }
 
   /** Returns the number of reads that yielded conntrack output since the daemon started. */
-  long hints() {
+  long outputReadCount() {
     return hints.get();
   }
 
   /** Returns how often conntrack exited unexpectedly or failed to start. */
-  long restarts() {
+  long restartCount() {
     return restarts.get();
   }
 

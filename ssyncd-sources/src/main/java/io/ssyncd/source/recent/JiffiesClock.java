@@ -193,12 +193,12 @@ public final class JiffiesClock {
   private Calibration calibrate(JiffiesReader reader) throws IOException, InterruptedException {
     JiffiesReader.Reading first = reader.read();
     OptionalLong sinceBoot = TickLength.estimateFromUptime(first, width);
-    long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTick(reader, first);
+    long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
     Calibration result = new Calibration(reader, tick, first);
     // Spread the readings over two ticks, so that some fall just after the start of a tick.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
-    long lastAsked = first.nanos();
+    long lastReadStartNanos = first.nanos();
     long beginOfFirstHalf = result.baseNanos;
     long beginOfSecondHalf = Long.MAX_VALUE;
     for (int i = 0; i < READINGS; i++) {
@@ -206,7 +206,7 @@ public final class JiffiesClock {
       if (Thread.interrupted()) {
         throw new InterruptedException("interrupted while calibrating the jiffies counter");
       }
-      long asked = System.nanoTime();
+      long readStartNanos = System.nanoTime();
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
@@ -216,10 +216,10 @@ public final class JiffiesClock {
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A jiffy started between the previous reading and this one, which bounds the error.
-        result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastAsked);
+        result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastReadStartNanos);
       }
       last = next;
-      lastAsked = asked;
+      lastReadStartNanos = readStartNanos;
     }
     awaitTick(reader, first);
     // In a virtual machine on a busy host, all readings can lag. The difference between the two
@@ -238,7 +238,7 @@ public final class JiffiesClock {
     }
   }
 
-  private long measureTick(JiffiesReader reader, JiffiesReader.Reading first)
+  private long measureTickNanos(JiffiesReader reader, JiffiesReader.Reading first)
       throws IOException, InterruptedException {
     Thread.sleep(TickLength.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
     return TickLength.measureBetween(first, reader.read(), width);

@@ -33,7 +33,7 @@ final class MissingConntrackEventsCheck {
   private final SourceHealth health;
   private final Path eventsSysctl;
   private int clients;
-  private long since;
+  private long firstClientNanos;
 
   /**
    * Creates the check.
@@ -54,11 +54,11 @@ final class MissingConntrackEventsCheck {
       clients = 0;
       health.clear(CODE);
     } else if (newClients > 0) {
-      since = clients == 0 ? now : since;
+      firstClientNanos = clients == 0 ? now : firstClientNanos;
       clients = Math.min(MIN_CLIENTS, clients + newClients);
       if (areEventsDisabled()) {
         warn("net.netfilter.nf_conntrack_events is 0");
-      } else if (clients == MIN_CLIENTS && now - since >= MIN_DURATION_NANOS) {
+      } else if (clients == MIN_CLIENTS && now - firstClientNanos >= MIN_DURATION_NANOS) {
         warn("no rule on this host uses conntrack, or this host drops the clients' packets");
       }
     }

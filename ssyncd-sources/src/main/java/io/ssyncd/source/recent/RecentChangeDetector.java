@@ -20,16 +20,16 @@ final class RecentChangeDetector {
   static final int MISSED_SCANS_BEFORE_DELETE = 2;
 
   private final KernelTable table;
-  private final RecentTableScan reading;
+  private final RecentTableScan scan;
   private final JiffiesClock clock;
   private final Reporter reporter;
   private @Nullable JiffiesMoment moment;
   private int newClients;
 
   RecentChangeDetector(
-      KernelTable table, RecentTableScan reading, JiffiesClock clock, Reporter reporter) {
+      KernelTable table, RecentTableScan scan, JiffiesClock clock, Reporter reporter) {
     this.table = table;
-    this.reading = reading;
+    this.scan = scan;
     this.clock = clock;
     this.reporter = reporter;
   }
@@ -65,27 +65,27 @@ final class RecentChangeDetector {
    */
   boolean publishDifferences(boolean first) throws IOException, InterruptedException {
     boolean changed = false;
-    List<CachedRecentRow> absent = reading.isComplete() ? reading.missingRows() : List.of();
-    for (RecentRow row : reading.changedRows()) {
+    List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
+    for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       boolean same = known != null && known.row.equals(row);
       if (same && table.isOwn(row, clock.width())) {
         continue;
       }
       RecentKey key = new RecentKey(table.name(), row.address().toBytes());
-      SessionRecord held = reporter.table().get(key);
-      if (row.ttl() == 0 && held instanceof RecentEntry entry && !same) {
+      SessionRecord replicatedRecord = reporter.table().get(key);
+      if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // A TTL of 0 means that no packet created the row. An earlier run of this daemon or an
         // operator wrote it.
         cacheRow(row).markWrittenWithCurrentTime(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
-      if (first && held == null && isOutOfDate(entry)) {
+      if (first && replicatedRecord == null && isLeftoverOfDeletedEntry(entry)) {
         cacheRow(row);
         continue;
       }
-      if (held instanceof RecentEntry other && !isNewer(entry, other)) {
+      if (replicatedRecord instanceof RecentEntry other && !isNewer(entry, other)) {
         cacheRow(row);
         continue;
       }
@@ -96,7 +96,7 @@ final class RecentChangeDetector {
       changed = true;
     }
     if (first) {
-      changed |= handleMissingAtFirstScan(absent);
+      changed |= reconcileMissingRowsAtFirstScan(absent);
     }
     return changed;
   }
@@ -105,20 +105,22 @@ final class RecentChangeDetector {
    * Returns whether the row is a leftover of an entry that was deleted from the replicated state
    * while another member was leader.
    */
-  private boolean isOutOfDate(RecentEntry entry) throws IOException, InterruptedException {
+  private boolean isLeftoverOfDeletedEntry(RecentEntry entry)
+      throws IOException, InterruptedException {
     long droppedMs =
         Math.max(
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
             reporter.table().dropWatermarkMs(entry.key().scope()).orElse(Long.MIN_VALUE));
-    return droppedMs != Long.MIN_VALUE && entry.lastSeenMs() + now().tickMs() + 1 < droppedMs;
+    return droppedMs != Long.MIN_VALUE
+        && entry.lastSeenMs() + jiffiesMoment().tickMs() + 1 < droppedMs;
   }
 
-  private boolean handleMissingAtFirstScan(List<CachedRecentRow> absent) {
+  private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
       // Restart the count, because deletions that an earlier poller published may not have been
       // committed.
       absent.forEach(gone -> gone.missedScans = 0);
-      return handleMissingRows(absent);
+      return publishMissingRowDeletions(absent);
     }
     absent.forEach(gone -> table.rows.remove(gone.row.address()));
     return false;
@@ -131,9 +133,9 @@ final class RecentChangeDetector {
    * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
    */
   boolean publishChanges() throws IOException, InterruptedException {
-    List<CachedRecentRow> absent = reading.isComplete() ? reading.missingRows() : List.of();
-    boolean changed = handleMissingRows(absent);
-    for (RecentRow row : reading.changedRows()) {
+    List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
+    boolean changed = publishMissingRowDeletions(absent);
+    for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       if (known != null && known.row.equals(row)) {
         continue;
@@ -155,19 +157,19 @@ final class RecentChangeDetector {
    * @throws IOException if timestamps cannot be converted
    */
   boolean publishStandbyChanges() throws IOException, InterruptedException {
-    if (reading.isComplete() && !table.isTruth()) {
-      reading.missingRows().forEach(gone -> table.rows.remove(gone.row.address()));
+    if (scan.isComplete() && !table.isTruth()) {
+      scan.missingRows().forEach(gone -> table.rows.remove(gone.row.address()));
     }
     boolean changed = false;
-    for (RecentRow row : reading.changedRows()) {
+    for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       // A row that no packet has ever touched has a TTL of 0.
       if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
         continue;
       }
       RecentEntry entry = toEntry(known, row);
-      if (!(reporter.table().get(entry.key()) instanceof RecentEntry held)
-          || isNewer(entry, held)) {
+      if (!(reporter.table().get(entry.key()) instanceof RecentEntry replicatedRecord)
+          || isNewer(entry, replicatedRecord)) {
         if (!reporter.put(entry)) {
           return changed;
         }
@@ -182,7 +184,7 @@ final class RecentChangeDetector {
    * Publishes the deletion of rows that an operator, a rule or table overflow removed. The rows
    * stay cached until the deletion is committed, so that a concurrent write does not restore them.
    */
-  private boolean handleMissingRows(List<CachedRecentRow> absent) {
+  private boolean publishMissingRowDeletions(List<CachedRecentRow> absent) {
     boolean changed = false;
     for (CachedRecentRow gone : absent) {
       RecentKey key = new RecentKey(table.name(), gone.row.address().toBytes());
@@ -201,8 +203,8 @@ final class RecentChangeDetector {
   private RecentEntry toEntry(@Nullable CachedRecentRow known, RecentRow row)
       throws IOException, InterruptedException {
     return known == null
-        ? CachedRecentRow.translate(table.name(), row, now())
-        : known.toEntry(table.name(), row, now());
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, jiffiesMoment())
+        : known.toEntry(table.name(), row, jiffiesMoment());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {
@@ -223,10 +225,10 @@ final class RecentChangeDetector {
    */
   private boolean isNewer(RecentEntry local, RecentEntry replicated)
       throws IOException, InterruptedException {
-    return local.lastSeenMs() > replicated.lastSeenMs() + now().tickMs() + 1;
+    return local.lastSeenMs() > replicated.lastSeenMs() + jiffiesMoment().tickMs() + 1;
   }
 
-  private JiffiesMoment now() throws IOException, InterruptedException {
+  private JiffiesMoment jiffiesMoment() throws IOException, InterruptedException {
     JiffiesMoment known = moment;
     if (known == null) {
       known = clock.moment();

@@ -24,8 +24,8 @@ final class RecentEntryExpiry {
 
   private final KernelTables tables;
   private final Reporter reporter;
-  private boolean ticked;
-  private long tickedAt;
+  private boolean hasRun;
+  private long lastRunNanos;
 
   RecentEntryExpiry(KernelTables tables, Reporter reporter) {
     this.tables = tables;
@@ -33,12 +33,12 @@ final class RecentEntryExpiry {
   }
 
   /** Deletes the expired entries of the given tables, at most once per second. */
-  void tick(Set<String> names, long now) {
-    if (ticked && now - tickedAt < SCAN_INTERVAL_NANOS) {
+  void deleteExpiredIfDue(Set<String> names, long now) {
+    if (hasRun && now - lastRunNanos < SCAN_INTERVAL_NANOS) {
       return;
     }
-    ticked = true;
-    tickedAt = now;
+    hasRun = true;
+    lastRunNanos = now;
     for (String name : names) {
       Optional<Duration> persistence = tables.policy(name).persistence();
       if (persistence.isPresent()) {
@@ -54,8 +54,8 @@ final class RecentEntryExpiry {
     }
     try {
       long until = tables.overUntil(persistence.plus(GRACE));
-      for (SessionRecord held : reporter.table().records(Scope.table(table.name()))) {
-        if (held instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
+      for (SessionRecord replicatedRecord : reporter.table().records(Scope.table(table.name()))) {
+        if (replicatedRecord instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
           RecentKey key = entry.key();
           boolean gone = table.known(RecentAddress.of(key.address())) == null;
           if (gone && !reporter.delete(key)) {

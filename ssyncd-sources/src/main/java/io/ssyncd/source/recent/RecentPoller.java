@@ -31,7 +31,7 @@ final class RecentPoller implements Runnable {
   private final WriteBack writeBack;
   private final MissingConntrackEventsCheck conntrackCheck;
   private final Reporter reporter;
-  private final RecentTableTracker presence;
+  private final RecentTableTracker tableTracker;
   private final PollSchedule schedule;
   private final RecentEntryExpiry expiry;
   private final Semaphore wake = new Semaphore(0);
@@ -42,7 +42,7 @@ final class RecentPoller implements Runnable {
   /** The tables that need another full comparison with the replicated state. */
   private final Set<String> tablesToResync = new HashSet<>();
 
-  private boolean begun;
+  private boolean hasPolled;
   private boolean failed;
   private boolean writeBackWanted;
 
@@ -58,11 +58,11 @@ final class RecentPoller implements Runnable {
    * Whether a conntrack event arrived during a table scan. That scan may already have passed the
    * new row's position, so another scan is needed.
    */
-  private boolean hintDuringScan;
+  private boolean earlyScanRequestedDuringScan;
 
-  private volatile PollSchedule.Pace pace = PollSchedule.Pace.NONE;
+  private volatile PollSchedule.Pace latestScanStats = PollSchedule.Pace.NONE;
   private volatile boolean resyncWanted;
-  private volatile boolean hinted;
+  private volatile boolean earlyScanRequested;
 
   RecentPoller(
       KernelTables tables,
@@ -75,7 +75,7 @@ final class RecentPoller implements Runnable {
     this.writeBack = writeBack;
     this.conntrackCheck = conntrackCheck;
     this.reporter = new Reporter(intake, health);
-    this.presence = new RecentTableTracker(tables, health, reporter);
+    this.tableTracker = new RecentTableTracker(tables, health, reporter);
     this.schedule = new PollSchedule(tables.config().interval());
     this.expiry = new RecentEntryExpiry(tables, reporter);
   }
@@ -102,8 +102,8 @@ final class RecentPoller implements Runnable {
 
   /** Signals that any table may have changed. May be called from any thread. */
   void requestEarlyScan() {
-    if (!hinted) {
-      hinted = true;
+    if (!earlyScanRequested) {
+      earlyScanRequested = true;
       wake.release();
     }
   }
@@ -113,7 +113,7 @@ final class RecentPoller implements Runnable {
    * from any thread.
    */
   PollSchedule.Pace scanStats() {
-    return pace;
+    return latestScanStats;
   }
 
   @Override
@@ -141,11 +141,12 @@ final class RecentPoller implements Runnable {
     if (failed || reporter.isDropped()) {
       return LONGEST_PAUSE_NANOS;
     }
-    if (!begun) {
+    if (!hasPolled) {
       return 0;
     }
     long most = Math.min(LONGEST_PAUSE_NANOS, tables.config().interval().toNanos());
-    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(presence.present(), now, most));
+    return Math.max(
+        PollSchedule.SHORTEST_NANOS, schedule.idle(tableTracker.existingTables(), now, most));
   }
 
   /**
@@ -156,7 +157,7 @@ final class RecentPoller implements Runnable {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        tablesToResync.addAll(presence.present());
+        tablesToResync.addAll(tableTracker.existingTables());
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -177,34 +178,34 @@ final class RecentPoller implements Runnable {
   }
 
   private void pollDueTables() throws InterruptedException {
-    begun = true;
-    if (presence.refresh(System.nanoTime())) {
-      scannedTables.retainAll(presence.present());
-      tablesToResync.retainAll(presence.present());
-      schedule.retain(presence.present());
-      health.retain(WarningCatalogue.TABLE_UNREADABLE.code(), presence.present());
-      health.retain(WarningCatalogue.TABLE_SLOW.code(), presence.present());
-      health.retain(WarningCatalogue.TABLE_HITS.code(), presence.present());
+    hasPolled = true;
+    if (tableTracker.refresh(System.nanoTime())) {
+      scannedTables.retainAll(tableTracker.existingTables());
+      tablesToResync.retainAll(tableTracker.existingTables());
+      schedule.retain(tableTracker.existingTables());
+      health.retain(WarningCatalogue.TABLE_UNREADABLE.code(), tableTracker.existingTables());
+      health.retain(WarningCatalogue.TABLE_SLOW.code(), tableTracker.existingTables());
+      health.retain(WarningCatalogue.TABLE_HITS.code(), tableTracker.existingTables());
     }
     boolean unused = consumeEarlyScanRequest();
-    for (String name : List.copyOf(presence.present())) {
+    for (String name : List.copyOf(tableTracker.existingTables())) {
       if (isDue(name)) {
         lastNestedScanNanos = System.nanoTime();
         scanTable(tables.table(name), () -> scanOtherSmallTables(name));
       }
     }
-    if (hintDuringScan) {
-      hintDuringScan = false;
+    if (earlyScanRequestedDuringScan) {
+      earlyScanRequestedDuringScan = false;
       schedule.hint(System.nanoTime());
     }
     conntrackCheck.onScanComplete(newClients, System.nanoTime());
     newClients = 0;
-    pace = schedule.pace();
+    latestScanStats = schedule.pace();
     if (!reporter.isStandby()) {
-      expiry.tick(scannedTables, System.nanoTime());
+      expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= presence.consumeRestoreNeeded();
+    writeBackWanted |= tableTracker.consumeRestoreNeeded();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -212,9 +213,9 @@ final class RecentPoller implements Runnable {
   }
 
   private boolean consumeEarlyScanRequest() {
-    boolean taken = hinted;
+    boolean taken = earlyScanRequested;
     if (taken) {
-      hinted = false;
+      earlyScanRequested = false;
       schedule.hint(System.nanoTime());
     }
     return taken;
@@ -235,9 +236,9 @@ final class RecentPoller implements Runnable {
       return;
     }
     lastNestedScanNanos = now;
-    hintDuringScan |= consumeEarlyScanRequest();
+    earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
-    for (String name : presence.present()) {
+    for (String name : tableTracker.existingTables()) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isDue(name)) {
         try {
           scanTable(tables.table(name), () -> {});
@@ -272,7 +273,7 @@ final class RecentPoller implements Runnable {
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (table.isGone()) {
         // Discard the scan, because its rows may come from both the old and a re-created table.
-        presence.invalidate();
+        tableTracker.invalidate();
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -281,11 +282,11 @@ final class RecentPoller implements Runnable {
       health.pause(name, schedule.pauseNanos(name));
       reading.updateHitCountWarning(health);
     } catch (NoSuchFileException e) {
-      presence.invalidate();
+      tableTracker.invalidate();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       if (table.isGone()) {
-        presence.invalidate(); // The table was destroyed during the read.
+        tableTracker.invalidate(); // The table was destroyed during the read.
         schedule.busy(name, System.nanoTime());
         return;
       }

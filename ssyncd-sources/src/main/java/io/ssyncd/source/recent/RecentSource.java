@@ -146,12 +146,12 @@ public final class RecentSource implements SessionSource {
             "conntrack_hints",
             "Number of times that a new flow reported by conntrack requested a scan of the"
                 + " xt_recent tables ahead of schedule.",
-            newFlows.hints()));
+            newFlows.outputReadCount()));
     all.add(
         Figure.counter(
             "conntrack_restarts",
             "Number of times that the conntrack program exited unexpectedly or failed to start.",
-            newFlows.restarts()));
+            newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.scanStats();
     all.add(

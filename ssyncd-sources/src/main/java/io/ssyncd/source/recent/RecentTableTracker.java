@@ -39,7 +39,7 @@ final class RecentTableTracker {
   }
 
   /** Returns the sorted names of the tables that existed at the last listing. */
-  Set<String> present() {
+  Set<String> existingTables() {
     return present;
   }
 
@@ -77,9 +77,9 @@ final class RecentTableTracker {
 
   /** Returns whether a table that has replicated entries has appeared since the previous call. */
   boolean consumeRestoreNeeded() {
-    boolean came = restoreNeeded;
+    boolean appeared = restoreNeeded;
     restoreNeeded = false;
-    return came;
+    return appeared;
   }
 
   private List<String> listTables() {

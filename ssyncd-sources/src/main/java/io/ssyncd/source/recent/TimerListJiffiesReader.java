@@ -76,7 +76,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
       long read = System.nanoTime();
       boolean before = cpuSectionSeen;
       total += buffer.position();
-      scan();
+      parseBufferedLines();
       after = before ? after : read;
       buffer.clear();
     }
@@ -97,7 +97,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
     return new Reading(after, count);
   }
 
-  private void scan() throws IOException {
+  private void parseBufferedLines() throws IOException {
     for (int i = 0; i < buffer.position() && jiffies == null; i++) {
       char c = (char) (buffer.get(i) & 0xFF);
       if (c == '\n') {

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.condition.EnabledIf;
 @Tag("long")
 class HostMapsTest {
   /** Runs in a child JVM and prints how that process can access nftables. */
-  static final class Look {
-    private Look() {}
+  static final class NftAccessProbe {
+    private NftAccessProbe() {}
 
     public static void main(String... args) throws Exception {
       CompletableFuture<String> unavailable = new CompletableFuture<>();
@@ -61,9 +61,9 @@ class HostMapsTest {
     try (NetworkNamespace namespace = NetworkNamespace.create()) {
       namespace.run("nft", "add table ip shop; add set ip shop clients { type ipv4_addr; }");
       List<String> enter = List.of("ip", "netns", "exec", namespace.name());
-      assertThat(look(enter, "-Dsome=thing").assertSuccess().out())
+      assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().out())
           .isEqualTo("NetlinkMaps 1\nnetlink\n");
-      assertThat(look(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().out())
+      assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().out())
           .startsWith("NftProgramMaps 1\n")
           .doesNotContain("netlink");
     }
@@ -72,16 +72,17 @@ class HostMapsTest {
   @Test
   void reportsMissingCapNetAdmin() {
     ExternalCommand.Result result =
-        look(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
+        runProbe(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
     assertThat(result.exit()).isNotZero();
     assertThat(result.out()).contains("EPERM");
     assertThat(result.err()).contains("nftables: ", "CAP_NET_ADMIN");
   }
 
-  private static ExternalCommand.Result look(List<String> before, String option, String... words) {
+  private static ExternalCommand.Result runProbe(
+      List<String> before, String option, String... words) {
     List<String> command = new ArrayList<>(before);
     command.addAll(List.of(JAVA, option, "-cp", System.getProperty("java.class.path")));
-    command.add(Look.class.getName());
+    command.add(NftAccessProbe.class.getName());
     command.addAll(List.of(words));
     return ExternalCommand.run(command);
   }

@@ -42,12 +42,12 @@ class KernelMapsTest {
   private final long began = System.currentTimeMillis();
 
   @BeforeAll
-  static void enter() throws Exception {
+  static void createNamespace() throws Exception {
     namespace = NetworkNamespace.create();
   }
 
   @AfterAll
-  static void leave() throws Exception {
+  static void closeNamespace() throws Exception {
     namespace.close();
   }
 
@@ -58,7 +58,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void elementsOfEveryTypeAreWrittenAsNftReadsThem(NftAccessMethod way) throws Exception {
+  void elementsOfEveryTypeAreWrittenAsNftReadsThem(NftAccessMethod accessMethod) throws Exception {
     List<String> types =
         List.of(
             "ipv4_addr = 10.1.0.7",
@@ -72,7 +72,8 @@ class KernelMapsTest {
             "ether_addr . inet_proto . mark = 02:00:00:0a:0b:ff . 6 . 0x80000201",
             "ipv6_addr . ipv4_addr . inet_service = fe80::7 . 1.2.3.4 . 1");
     List<String> families = List.of("netdev", "inet", "ip", "ip6", "bridge", "arp");
-    for (String family : way == NftAccessMethod.NETLINK ? families : families.subList(0, 1)) {
+    for (String family :
+        accessMethod == NftAccessMethod.NETLINK ? families : families.subList(0, 1)) {
       namespace.run("nft", "add table " + family + " t");
       for (int i = 0; i < types.size(); i++) {
         String[] key = types.get(i).split(" = ");
@@ -83,7 +84,7 @@ class KernelMapsTest {
             "add map " + map + " { type " + key[0] + " : " + data[0] + "; flags timeout; }",
             "; add set " + map + ".set { type " + key[0] + "; timeout 1h; }");
       }
-      try (NftMaps maps = way.open(namespace)) {
+      try (NftMaps maps = accessMethod.open(namespace)) {
         for (int i = 0; i < types.size(); i++) {
           String[] key = types.get(i).split(" = ");
           String[] data = types.get(types.size() - 1 - i).split(" = ");
@@ -117,7 +118,7 @@ class KernelMapsTest {
     assertThat(there.key()).isEqualTo(element.key());
     assertThat(there.data()).isEqualTo(element.data());
     assertThat(there.timeoutMs()).isEqualTo(10 * MINUTE);
-    assertThat(there.endMs()).isCloseTo(element.endMs(), within(passed()));
+    assertThat(there.endMs()).isCloseTo(element.endMs(), within(expiryToleranceMs()));
     assertThat(maps.get(map, List.of(element.key()))).hasSize(1);
   }
 
@@ -133,7 +134,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void reportsMapPropertiesAndWhyAMapIsUnsupported(NftAccessMethod way) throws Exception {
+  void reportsMapPropertiesAndWhyAMapIsUnsupported(NftAccessMethod accessMethod) throws Exception {
     String longest = "m".repeat(255 - "inet shop ".length());
     namespace.run(
         "nft",
@@ -159,7 +160,7 @@ class KernelMapsTest {
         }
         """
             .formatted(longest, longest));
-    try (NftMaps maps = way.open(namespace)) {
+    try (NftMaps maps = accessMethod.open(namespace)) {
       List<MapShape> all = maps.all();
       MapShape clients = all.get(0);
       assertThat(clients.name()).isEqualTo(CLIENTS);
@@ -198,7 +199,7 @@ class KernelMapsTest {
   /** A ruleset reload creates a different map, even if its name and contents are the same. */
   @ParameterizedTest
   @EnumSource
-  void recreatedMapHasANewIdentity(NftAccessMethod way) throws Exception {
+  void recreatedMapHasANewIdentity(NftAccessMethod accessMethod) throws Exception {
     String table = "add table inet shop; add map " + CLIENTS + " { type ipv4_addr : mark; }";
     String[] changes = {
       "delete map inet shop clients; " + table,
@@ -206,7 +207,7 @@ class KernelMapsTest {
       "flush ruleset; add table ip other; " + table,
     };
     namespace.run("nft", table);
-    try (NftMaps maps = way.open(namespace)) {
+    try (NftMaps maps = accessMethod.open(namespace)) {
       Set<String> identities = new java.util.HashSet<>();
       for (String change : changes) {
         String before = maps.find(CLIENTS).orElseThrow().identity();
@@ -226,9 +227,9 @@ class KernelMapsTest {
    */
   @ParameterizedTest
   @EnumSource
-  void writesTheRemainingLifetime(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; timeout 10m; size 2;");
+  void writesTheRemainingLifetime(NftAccessMethod accessMethod) throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; timeout 10m; size 2;");
       long now = System.currentTimeMillis();
       Element first = element(1, 0x200, 0, now + MINUTE);
       Element second = element(2, 0x200, 0, now + 2 * MINUTE);
@@ -265,9 +266,10 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void rejectedWriteNamesTheElementAndChangesNothing(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; timeout 10m; size 3;");
+  void rejectedWriteNamesTheElementAndChangesNothing(NftAccessMethod accessMethod)
+      throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; timeout 10m; size 3;");
       long end = System.currentTimeMillis() + 5 * MINUTE;
       Element one = element(1, 0x200, 0, end);
       Element two = element(2, 0x200, 0, end);
@@ -304,9 +306,9 @@ class KernelMapsTest {
   /** Counters and comments on an element must not disturb the parsing of its key and value. */
   @ParameterizedTest
   @EnumSource
-  void readsElementsWithCountersCommentsOrNoExpiry(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; counter;");
+  void readsElementsWithCountersCommentsOrNoExpiry(NftAccessMethod accessMethod) throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; counter;");
       namespace.run(
           "nft",
           "add element "
@@ -329,7 +331,7 @@ class KernelMapsTest {
    */
   @ParameterizedTest
   @EnumSource
-  void omitsElementsWithARateLimit(NftAccessMethod way) throws Exception {
+  void omitsElementsWithARateLimit(NftAccessMethod accessMethod) throws Exception {
     namespace.run(
         "nft",
         """
@@ -345,7 +347,7 @@ class KernelMapsTest {
     namespace.sendPackets("127.0.0.1", 1);
     namespace.addAddress("10.0.0.2");
     namespace.sendPackets("10.0.0.2", 1);
-    try (NftMaps maps = way.open(namespace)) {
+    try (NftMaps maps = accessMethod.open(namespace)) {
       MapShape map = maps.find(CLIENTS).orElseThrow();
       Bytes limited = Bytes.of(new byte[] {127, 0, 0, 1});
       Bytes counted = key(2);
@@ -359,9 +361,9 @@ class KernelMapsTest {
   /** The kernel keeps an expired element for a few seconds, until its garbage collector runs. */
   @ParameterizedTest
   @EnumSource
-  void omitsExpiredElements(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; timeout 10m;");
+  void omitsExpiredElements(NftAccessMethod accessMethod) throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; timeout 10m;");
       long end = System.currentTimeMillis() + 200;
       assertThat(maps.write(map, List.of(), List.of(element(1, 1, 0, end)))).isEmpty();
       await().until(() -> System.currentTimeMillis() > end + 2 * TICK);
@@ -372,9 +374,9 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void writesListsAndLooksUpALargeBatch(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; timeout 1h;");
+  void writesListsAndLooksUpALargeBatch(NftAccessMethod accessMethod) throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; timeout 1h;");
       long now = System.currentTimeMillis();
       List<Element> all =
           IntStream.range(0, 20_000)
@@ -401,15 +403,15 @@ class KernelMapsTest {
    * Returns the tolerance for expiry times in milliseconds: the test's elapsed time plus two kernel
    * ticks.
    */
-  private long passed() {
+  private long expiryToleranceMs() {
     return System.currentTimeMillis() - began + 2 * TICK;
   }
 
   @ParameterizedTest
   @EnumSource
-  void listingCanBeRetriedAfterTheConsumerThrows(NftAccessMethod way) throws Exception {
-    try (NftMaps maps = way.open(namespace)) {
-      MapShape map = clients(maps, "flags timeout; timeout 1h;");
+  void listingCanBeRetriedAfterTheConsumerThrows(NftAccessMethod accessMethod) throws Exception {
+    try (NftMaps maps = accessMethod.open(namespace)) {
+      MapShape map = createClientsMap(maps, "flags timeout; timeout 1h;");
       // Use enough elements that the listing needs several reads.
       List<Element> all =
           IntStream.range(0, 2_000).mapToObj(i -> element(i, i, 0, began + 30 * MINUTE)).toList();
@@ -429,7 +431,7 @@ class KernelMapsTest {
     }
   }
 
-  private static MapShape clients(NftMaps maps, String rest) throws Exception {
+  private static MapShape createClientsMap(NftMaps maps, String rest) throws Exception {
     namespace.run(
         "nft",
         "add table inet shop; add map " + CLIENTS + " { type ipv4_addr : mark; " + rest + " }");
@@ -458,7 +460,7 @@ class KernelMapsTest {
       assertThat(found).isNotNull();
       assertThat(found.data()).isEqualTo(each.data());
       assertThat(found.timeoutMs()).isEqualTo(each.timeoutMs());
-      assertThat(found.endMs()).isCloseTo(each.endMs(), within(passed()));
+      assertThat(found.endMs()).isCloseTo(each.endMs(), within(expiryToleranceMs()));
     }
   }
 }

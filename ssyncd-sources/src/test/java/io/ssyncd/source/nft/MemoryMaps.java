@@ -59,7 +59,7 @@ final class MemoryMaps implements NftMaps {
   }
 
   /** Sets whether listings omit the element. Lookups by key still find it. */
-  synchronized void hide(Bytes key, boolean now) {
+  synchronized void setHidden(Bytes key, boolean now) {
     boolean unused = now ? hidden.add(key) : hidden.remove(key);
   }
 
@@ -68,14 +68,14 @@ final class MemoryMaps implements NftMaps {
     broken = now;
   }
 
-  private void check() throws IOException {
+  private void throwIfBroken() throws IOException {
     if (broken) {
       throw new IOException("the right CAP_NET_ADMIN is missing");
     }
   }
 
-  private Map<Bytes, Element> of(MapShape map) throws IOException {
-    check();
+  private Map<Bytes, Element> elementsOf(MapShape map) throws IOException {
+    throwIfBroken();
     Map<Bytes, Element> all = elements.get(map.name());
     if (all == null) {
       throw new NoSuchFileException(map.name());
@@ -85,13 +85,13 @@ final class MemoryMaps implements NftMaps {
 
   @Override
   public synchronized List<MapShape> all() throws IOException {
-    check();
+    throwIfBroken();
     return List.copyOf(shapes.values());
   }
 
   @Override
   public synchronized Optional<MapShape> find(String name) throws IOException {
-    check();
+    throwIfBroken();
     return Optional.ofNullable(shapes.get(name));
   }
 
@@ -99,7 +99,7 @@ final class MemoryMaps implements NftMaps {
   public void list(MapShape map, Consumer<Element> each) throws IOException {
     List<Element> shown;
     synchronized (this) {
-      shown = new ArrayList<>(of(map).values());
+      shown = new ArrayList<>(elementsOf(map).values());
       shown.removeIf(element -> hidden.contains(element.key()));
     }
     shown.forEach(each);
@@ -107,7 +107,7 @@ final class MemoryMaps implements NftMaps {
 
   @Override
   public synchronized List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException {
-    Map<Bytes, Element> all = of(map);
+    Map<Bytes, Element> all = elementsOf(map);
     return keys.stream().filter(all::containsKey).map(all::get).toList();
   }
 

@@ -19,28 +19,28 @@ class NetfilterEventsTest {
   private static final Bytes LOCAL6 =
       Bytes.of(new byte[] {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
 
-  private final BlockingQueue<Object> heard = new LinkedBlockingQueue<>();
+  private final BlockingQueue<Object> events = new LinkedBlockingQueue<>();
 
   private final NetfilterEvents.Listener listener =
       new NetfilterEvents.Listener() {
         @Override
         public void newFlow(Flow flow) {
-          heard.add(flow);
+          events.add(flow);
         }
 
         @Override
         public void rulesChanged() {
-          heard.add("rules");
+          events.add("rules");
         }
 
         @Override
         public void eventsLost() {
-          heard.add("lost");
+          events.add("lost");
         }
 
         @Override
         public void unavailable(String why) {
-          heard.add(why);
+          events.add(why);
         }
       };
 
@@ -51,7 +51,7 @@ class NetfilterEventsTest {
         NetfilterEvents unused = namespace.call(() -> new NetfilterEvents(listener))) {
       // Change the rules until the first event arrives, which proves that the listener has
       // subscribed.
-      while (heard.isEmpty()) {
+      while (events.isEmpty()) {
         namespace.run("nft", "add table inet shop; delete table inet shop");
       }
       namespace.run(
@@ -63,9 +63,9 @@ class NetfilterEventsTest {
           add rule inet shop in ct state new
           """);
       namespace.sendPackets("127.0.0.1", 1);
-      Object next = heard.take();
+      Object next = events.take();
       while (!(next instanceof Flow)) {
-        next = heard.take();
+        next = events.take();
       }
 
       MapShape clients = maps.find("inet shop clients").orElseThrow();
@@ -73,11 +73,11 @@ class NetfilterEventsTest {
       assertThat(maps.write(clients, List.of(), List.of(element))).isEmpty();
 
       namespace.sendPackets("127.0.0.1", 1);
-      Flow flow = (Flow) heard.take();
+      Flow flow = (Flow) events.take();
       assertThat(flow).isEqualTo(new Flow(LOCAL, LOCAL, 17, flow.sourcePort(), 9));
       assertThat(flow.sourcePort()).isPositive();
       namespace.sendPackets("::1", 1);
-      assertThat(((Flow) heard.take()).source()).isEqualTo(LOCAL6);
+      assertThat(((Flow) events.take()).source()).isEqualTo(LOCAL6);
     }
   }
 }

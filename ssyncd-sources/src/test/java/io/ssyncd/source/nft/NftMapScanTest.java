@@ -25,18 +25,18 @@ class NftMapScanTest {
   private NftMapTracker map;
 
   @BeforeEach
-  void look() throws IOException {
+  void populateAndScan() throws IOException {
     kernel.createMap(MAP, 0);
     Reporter reporter = new Reporter(intake, new SourceHealth());
     map = new NftMapTracker(kernel.shape(MAP), reporter, HostClock.system(), 10);
-    left(OLD, LIFE / 2);
-    left(GONE, LIFE / 2);
-    left(FRESH, LIFE);
+    putWithRemainingTime(OLD, LIFE / 2);
+    putWithRemainingTime(GONE, LIFE / 2);
+    putWithRemainingTime(FRESH, LIFE);
     assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
     intake.clearOfferedMutations();
   }
 
-  private void left(Bytes client, long ms) {
+  private void putWithRemainingTime(Bytes client, long ms) {
     Bytes mark = Bytes.of((byte) 1, (byte) 0, (byte) 0, (byte) 0);
     kernel.put(MAP, new Element(client, mark, 0, System.currentTimeMillis() + ms));
   }
@@ -46,14 +46,14 @@ class NftMapScanTest {
    * large map may come too late.
    */
   @Test
-  void reviewLooksUpOnlyElementsCloseToExpiry() throws IOException {
-    left(OLD, LIFE);
+  void expiryCheckLooksUpOnlyElementsCloseToExpiry() throws IOException {
+    putWithRemainingTime(OLD, LIFE);
     kernel.remove(MAP, GONE);
     kernel.remove(MAP, FRESH);
 
-    assertThat(new NftMapScan(map, 0, () -> false).checkExpiring(kernel)).isTrue();
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringElements(kernel)).isTrue();
     assertThat(intake.offeredMutations()).hasSize(2);
-    assertThat(map.has(OLD)).isTrue();
+    assertThat(map.isElementKnown(OLD)).isTrue();
     assertThat(map.unseenKeys(9, Long.MAX_VALUE)).containsExactly(FRESH);
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(2);
 
@@ -62,15 +62,15 @@ class NftMapScanTest {
   }
 
   @Test
-  void reviewOfARecreatedMapDeletesNothing() throws IOException {
+  void expiryCheckOfARecreatedMapDeletesNothing() throws IOException {
     kernel.createMap(MAP, 0);
 
-    assertThat(new NftMapScan(map, 0, () -> false).checkExpiring(kernel)).isFalse();
+    assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringElements(kernel)).isFalse();
     assertThat(intake.offeredMutations()).isEmpty();
   }
 
   @Test
-  void reviewIsDueAfterAQuarterOfTheTimeoutWithoutAPoll() {
+  void expiryCheckIsDueAfterAQuarterOfTheTimeoutWithoutAPoll() {
     long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
     map.scheduleExpiryCheck(7, 1_000_000);
     assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();

@@ -33,7 +33,7 @@ class NftMapTrackerTest {
   private NftMapTracker map;
 
   @BeforeEach
-  void make() {
+  void createTracker() {
     MemoryMaps maps = new MemoryMaps();
     maps.createMap(MemoryMaps.MAP, 0);
     shape = maps.shape(MemoryMaps.MAP);
@@ -51,9 +51,9 @@ class NftMapTrackerTest {
   private List<Mutation> poll(Bytes data, long leftMs) {
     intake.clearOfferedMutations();
     map.beginScan();
-    boolean told = map.onElementSeen(element(data, leftMs), clock.behindMillis());
+    boolean reported = map.onElementSeen(element(data, leftMs), clock.behindMillis());
     map.endScan();
-    assertThat(intake.offeredMutations()).hasSize(told ? 1 : 0);
+    assertThat(intake.offeredMutations()).hasSize(reported ? 1 : 0);
     return intake.offeredMutations();
   }
 
@@ -97,12 +97,12 @@ class NftMapTrackerTest {
   @Test
   void refreshesAreThrottledAndTheFinalExpiryIsReportedWhenIdle() {
     poll(ONE, LIFE);
-    int told = 0;
+    int reported = 0;
     for (int second = 0; second < 60; second++) {
       steadyMs += 1_000;
-      told += poll(ONE, LIFE).size();
+      reported += poll(ONE, LIFE).size();
     }
-    assertThat(told).isBetween(4, 5);
+    assertThat(reported).isBetween(4, 5);
 
     steadyMs += 3_000;
     poll(ONE, LIFE - 500); // the last packet arrived 0.5 s ago
@@ -180,7 +180,7 @@ class NftMapTrackerTest {
 
   @Test
   void anElementThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
-    intake.addDropWatermark(key().scope(), steadyMs);
+    intake.recordBulkDeletionTime(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -201,7 +201,7 @@ class NftMapTrackerTest {
 
   @Test
   void purgedElementOmittedFromTheFirstListingIsNotAdopted() {
-    intake.addDropWatermark(key().scope(), steadyMs);
+    intake.recordBulkDeletionTime(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
     steadyMs += 1_000;
@@ -300,9 +300,9 @@ class NftMapTrackerTest {
     map.beginScan();
     assertThat(map.removeUnseen(map.unseenKeys(10, Long.MAX_VALUE))).isTrue();
     assertThat(intake.table().get(key())).isNull();
-    assertThat(map.has(CLIENT)).as("while the deletion is not confirmed").isTrue();
+    assertThat(map.isElementKnown(CLIENT)).as("while the deletion is not confirmed").isTrue();
     reporter.confirm();
-    assertThat(map.has(CLIENT)).isFalse();
+    assertThat(map.isElementKnown(CLIENT)).isFalse();
   }
 
   @Test

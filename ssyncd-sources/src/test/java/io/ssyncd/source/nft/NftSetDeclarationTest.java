@@ -21,7 +21,7 @@ class NftSetDeclarationTest {
     Optional<FieldTypes> types = FieldTypes.of(7);
     return new NftSetDeclaration(
             name, 1, NftSetDeclaration.TIMEOUT, types, types, 0, 0, Optional.empty())
-        .toShape(1)
+        .toMapShape(1)
         .objection();
   }
 }

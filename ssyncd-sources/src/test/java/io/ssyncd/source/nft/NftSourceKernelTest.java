@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 class NftSourceKernelTest {
   private static final String MAP = "inet shop clients";
   private static final Bytes MARK = Bytes.of((byte) 0, (byte) 2, (byte) 0, (byte) 0);
-  private static final Duration PATIENCE = Duration.ofSeconds(60);
+  private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
   private final TableIntake intake = new TableIntake();
   private NetworkNamespace namespace;
@@ -51,9 +51,9 @@ class NftSourceKernelTest {
   @TempDir private Path dir;
 
   @BeforeEach
-  void make() throws Exception {
+  void createSource() throws Exception {
     namespace = NetworkNamespace.create();
-    load();
+    reloadRuleset();
     maps = namespace.call(HostMaps::open);
     source = new NftSource(config(Duration.ofMillis(200)));
   }
@@ -84,7 +84,7 @@ class NftSourceKernelTest {
   }
 
   /** Flushes and reloads the ruleset, as a distribution's nftables service does. */
-  private void load() throws Exception {
+  private void reloadRuleset() throws Exception {
     Path rules = dir.resolve("rules.nft");
     Files.writeString(
         rules,
@@ -229,19 +229,19 @@ class NftSourceKernelTest {
   void flushDeletesRecordsButRulesetReloadTriggersAWriteBack() throws Exception {
     write(0, 10_000, 100_000);
     start();
-    await().atMost(PATIENCE).until(() -> replicatedCount() == 10_000);
+    await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);
 
-    load();
-    await().atMost(PATIENCE).until(() -> intake.replacementCount() == 1);
+    reloadRuleset();
+    await().atMost(AWAIT_TIMEOUT).until(() -> intake.replacementCount() == 1);
     assertThat(replicatedCount()).isEqualTo(10_000);
 
     source.stop();
     write(0, 10_000, 100_000);
     start();
-    double looks = pollCount();
-    await().until(() -> pollCount() > looks + 1);
+    double pollsBefore = pollCount();
+    await().until(() -> pollCount() > pollsBefore + 1);
     namespace.run("nft", "flush map " + MAP);
-    await().atMost(PATIENCE).until(() -> replicatedCount() == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 0);
     assertThat(intake.replacementCount()).isEqualTo(1);
   }
 
@@ -259,10 +259,10 @@ class NftSourceKernelTest {
               namespace.sendPackets("10.0.0.1", 1);
               return replicatedCount() == 1;
             });
-    double looks = pollCount();
+    double pollsBefore = pollCount();
     namespace.sendPackets("10.0.0.2", 1);
     await().until(() -> replicatedCount() == 2);
-    assertThat(pollCount()).isEqualTo(looks);
+    assertThat(pollCount()).isEqualTo(pollsBefore);
   }
 
   @Test
@@ -278,12 +278,12 @@ class NftSourceKernelTest {
             () -> {
               MapShape map = maps.find(MAP).orElseThrow();
               Element there = maps.get(map, List.of(client(1))).get(0);
-              NftEntry told =
+              NftEntry replicated =
                   NftEntry.of(intake.table().get(NftEntry.key(MAP, map.key(), client(1))))
                       .orElseThrow();
-              assertThat(told.endMs() - there.endMs()).isBetween(-130L, 130L);
-              assertThat(told.lifeMs()).isEqualTo(120_000);
-              assertThat(map.data().text(told.data())).isEqualTo("0x200");
+              assertThat(replicated.endMs() - there.endMs()).isBetween(-130L, 130L);
+              assertThat(replicated.lifeMs()).isEqualTo(120_000);
+              assertThat(map.data().text(replicated.data())).isEqualTo("0x200");
             });
   }
 }

@@ -38,7 +38,7 @@ class NftSourceTest {
   private final NftSource source = new NftSource(config, () -> kernel);
 
   @BeforeEach
-  void make() {
+  void createMap() {
     kernel.createMap(MAP, 0);
   }
 
@@ -98,8 +98,8 @@ class NftSourceTest {
   @Test
   void deletesRemovedElementsButNotThoseOmittedFromAListing() {
     startWith(9);
-    kernel.hide(client(1), true);
-    kernel.hide(client(2), true);
+    kernel.setHidden(client(1), true);
+    kernel.setHidden(client(2), true);
     awaitTwoPolls();
     assertThat(intake.offeredMutations()).isEmpty();
 

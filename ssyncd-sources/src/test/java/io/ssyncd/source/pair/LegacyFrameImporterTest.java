@@ -35,16 +35,16 @@ class LegacyFrameImporterTest {
   private final AtomicLong now = new AtomicLong(T0);
   private final TableIntake cluster = new TableIntake();
   private @Nullable FarmConfig config;
-  private LegacyFrameImporter taking;
+  private LegacyFrameImporter importer;
 
   @BeforeEach
-  void begin() {
+  void createImporter() {
     ImportOptions options =
         ImportOptions.of(farm -> Optional.ofNullable(config))
             .withDeleteHold(Duration.ofSeconds(60))
             .withPlaces(new Labels());
-    taking = new LegacyFrameImporter(cluster, () -> false, options, HostClock.steady(now::get));
-    taking.onConnected();
+    importer = new LegacyFrameImporter(cluster, () -> false, options, HostClock.steady(now::get));
+    importer.onConnected();
   }
 
   private static HttpSession session(int service, String key, long atMs) {
@@ -52,12 +52,12 @@ class LegacyFrameImporterTest {
         new HttpKey("f1", 0, service, Bytes.utf8(key)), 1, Bytes.utf8("10.0.0.1"), atMs);
   }
 
-  private void add(int service, String key, long atMs) throws ImportOverException {
-    taking.onFrame(new PairFrame.Session(session(service, key, atMs), true), false);
+  private void receiveSession(int service, String key, long atMs) throws ImportOverException {
+    importer.onFrame(new PairFrame.Session(session(service, key, atMs), true), false);
   }
 
-  private void gone(int service, String key) throws ImportOverException {
-    taking.onFrame(new PairFrame.SessionGone(session(service, key, 0).key()), true);
+  private void receiveDeletion(int service, String key) throws ImportOverException {
+    importer.onFrame(new PairFrame.SessionGone(session(service, key, 0).key()), true);
   }
 
   private int sessions() {
@@ -65,16 +65,16 @@ class LegacyFrameImporterTest {
   }
 
   private ImportReport.Counts http() {
-    return taking.counts().get(Kind.HTTP);
+    return importer.counts().get(Kind.HTTP);
   }
 
   private ImportReport.Counts recent() {
-    return taking.counts().get(Kind.RECENT);
+    return importer.counts().get(Kind.RECENT);
   }
 
-  private void later(Duration time) throws ImportOverException {
+  private void advanceTime(Duration time) throws ImportOverException {
     now.addAndGet(time.toMillis());
-    taking.applyDueDeletions();
+    importer.applyDueDeletions();
   }
 
   /** Translates positional IDs to labels (stable IDs) for service 0 only. */
@@ -88,15 +88,15 @@ class LegacyFrameImporterTest {
 
     @Override
     public Optional<SessionRecord> kept(SessionRecord here) {
-      HttpSession told = (HttpSession) here;
-      return kept(told.key())
+      HttpSession localSession = (HttpSession) here;
+      return kept(localSession.key())
           .map(
               key ->
                   new HttpSession(
                       (HttpKey) key,
-                      0xbbbb_0000L + told.backend(),
-                      told.address(),
-                      told.lastAccessMs()));
+                      0xbbbb_0000L + localSession.backend(),
+                      localSession.address(),
+                      localSession.lastAccessMs()));
     }
   }
 
@@ -107,83 +107,83 @@ class LegacyFrameImporterTest {
   @Test
   void sessionsAreStoredByLabelOnceAllMembersSupportLabels() throws Exception {
     config = farm(2, 1);
-    add(0, "before", T0);
+    receiveSession(0, "before", T0);
     cluster.enableLabels();
-    add(0, "a", T0);
-    add(0, "b", T0);
-    add(1, "unknown", T0);
+    receiveSession(0, "a", T0);
+    receiveSession(0, "b", T0);
+    receiveSession(1, "unknown", T0);
     assertThat(cluster.table().records(Scope.farm("f1")))
         .map(record -> (HttpSession) record)
         .map(session -> session.key().service() + " " + session.backend())
         .containsExactlyInAnyOrder("0 1", "2863311530 3149594625", "2863311530 3149594625", "1 1");
 
     cluster.clearOfferedMutations();
-    add(0, "a", T0);
-    add(0, "a", T0 + 1);
+    receiveSession(0, "a", T0);
+    receiveSession(0, "a", T0 + 1);
     assertThat(cluster.offeredMutations()).isEmpty();
     assertThat(http().unchanged()).isEqualTo(1);
     assertThat(http().thinned()).isEqualTo(1);
 
-    gone(0, "a");
-    gone(0, "before");
-    later(Duration.ofSeconds(61));
+    receiveDeletion(0, "a");
+    receiveDeletion(0, "before");
+    advanceTime(Duration.ofSeconds(61));
     assertThat(http().removed()).isEqualTo(2);
     assertThat(sessions()).isEqualTo(2);
 
     now.addAndGet(Duration.ofSeconds(302).toMillis());
-    gone(0, "b");
+    receiveDeletion(0, "b");
     assertThat(sessions()).as("its time was over").isEqualTo(1);
   }
 
   @Test
   void farmClearFromTheLegacyMasterDeletesNoSessions() throws Exception {
     for (int i = 0; i < 10; i++) {
-      add(0, "k" + i, T0);
+      receiveSession(0, "k" + i, T0);
     }
-    taking.onFrame(new PairFrame.FarmCleared("f1"), true);
+    importer.onFrame(new PairFrame.FarmCleared("f1"), true);
     assertThat(sessions()).isEqualTo(10);
-    assertThat(taking.clears()).isEqualTo(1);
+    assertThat(importer.clearFrameCount()).isEqualTo(1);
   }
 
   @Test
   void deletionIsDelayedAndCancelledIfTheSessionReturns() throws Exception {
-    add(0, "a", T0);
-    add(0, "b", T0);
-    add(0, "c", T0);
-    gone(0, "a");
-    gone(0, "b");
+    receiveSession(0, "a", T0);
+    receiveSession(0, "b", T0);
+    receiveSession(0, "c", T0);
+    receiveDeletion(0, "a");
+    receiveDeletion(0, "b");
     assertThat(http().held()).isEqualTo(2);
-    later(Duration.ofSeconds(30));
+    advanceTime(Duration.ofSeconds(30));
     assertThat(sessions()).isEqualTo(3);
-    add(0, "b", T0 + 30_000);
-    later(Duration.ofSeconds(31));
+    receiveSession(0, "b", T0 + 30_000);
+    advanceTime(Duration.ofSeconds(31));
     assertThat(sessions()).isEqualTo(2);
     assertThat(http().removed()).isEqualTo(1);
     assertThat(http().kept()).isEqualTo(1);
-    assertThat(taking.importedKeys().counts()).containsEntry(Scope.farm("f1"), 2);
+    assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
   }
 
   @Test
   void deletionOfAllSessionsOfAServiceIsIgnored() throws Exception {
     for (int i = 0; i < 5; i++) {
-      add(0, "k" + i, T0);
-      add(1, "k" + i, T0);
+      receiveSession(0, "k" + i, T0);
+      receiveSession(1, "k" + i, T0);
     }
     for (int i = 0; i < 5; i++) {
-      gone(1, "k" + i);
+      receiveDeletion(1, "k" + i);
     }
-    later(Duration.ofSeconds(61));
+    advanceTime(Duration.ofSeconds(61));
     assertThat(sessions()).isEqualTo(10);
     assertThat(http().kept()).isEqualTo(5);
   }
 
   @Test
   void pendingDeletionsAreDiscardedOnDisconnect() throws Exception {
-    add(0, "a", T0);
-    add(0, "b", T0);
-    gone(0, "a");
-    taking.onDisconnected();
-    later(Duration.ofMinutes(2));
+    receiveSession(0, "a", T0);
+    receiveSession(0, "b", T0);
+    receiveDeletion(0, "a");
+    importer.onDisconnected();
+    advanceTime(Duration.ofMinutes(2));
     assertThat(sessions()).isEqualTo(2);
     assertThat(http().kept()).isEqualTo(1);
   }
@@ -191,22 +191,22 @@ class LegacyFrameImporterTest {
   @Test
   void deletionOfAnExpiredSessionIsAppliedImmediately() throws Exception {
     config = farm(1, 1);
-    add(0, "a", T0);
-    add(0, "b", T0);
+    receiveSession(0, "a", T0);
+    receiveSession(0, "b", T0);
     now.addAndGet(Duration.ofSeconds(302).toMillis());
-    gone(0, "a");
+    receiveDeletion(0, "a");
     assertThat(sessions()).isEqualTo(1);
   }
 
   @Test
   void aRecordThatComesAgainAfterABrokenConnectionCountsOnce() throws Exception {
-    add(0, "a", T0);
-    add(0, "b", T0);
-    taking.onDisconnected();
-    taking.onConnected();
-    add(0, "a", T0);
-    assertThat(taking.importedKeys().counts()).containsEntry(Scope.farm("f1"), 2);
-    assertThat(taking.importedKeys().countNotSeenSince(2)).isEqualTo(1);
+    receiveSession(0, "a", T0);
+    receiveSession(0, "b", T0);
+    importer.onDisconnected();
+    importer.onConnected();
+    receiveSession(0, "a", T0);
+    assertThat(importer.importedKeys().countsByScope()).containsEntry(Scope.farm("f1"), 2);
+    assertThat(importer.importedKeys().countNotSeenSince(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }
@@ -215,11 +215,11 @@ class LegacyFrameImporterTest {
   void newerSessionWinsAndRefreshesAreThrottled() throws Exception {
     config = farm(1, 1);
     cluster.apply(new Mutation.Put(session(0, "a", T0 + 5_000)));
-    add(0, "a", T0);
+    receiveSession(0, "a", T0);
     assertThat(http().older()).isEqualTo(1);
-    add(0, "a", T0 + 6_000);
+    receiveSession(0, "a", T0 + 6_000);
     assertThat(http().thinned()).isEqualTo(1);
-    add(0, "a", T0 + 21_000);
+    receiveSession(0, "a", T0 + 21_000);
     assertThat(http().added()).isZero();
     assertThat(http().updated()).isEqualTo(1);
     assertThat(cluster.table().get(session(0, "a", 0).key()))
@@ -229,23 +229,23 @@ class LegacyFrameImporterTest {
   @Test
   void rejectsIdsThatAreAmbiguousInOneByte() throws Exception {
     config = farm(300, 1);
-    add(44, "a", T0);
+    receiveSession(44, "a", T0);
     assertThat(sessions()).isZero();
     assertThat(http().refused()).containsEntry("ambiguous-id", 1L);
     config = farm(2, 300);
-    begin();
-    add(1, "a", T0);
+    createImporter();
+    receiveSession(1, "a", T0);
     assertThat(http().refused()).containsEntry("ambiguous-id", 1L);
     config = farm(256, 256);
-    begin();
-    add(44, "a", T0);
+    createImporter();
+    receiveSession(44, "a", T0);
     assertThat(sessions()).isEqualTo(1);
   }
 
   @Test
   void skipsExpiredSessions() throws Exception {
     config = farm(1, 1);
-    add(0, "a", T0 - 302_000);
+    receiveSession(0, "a", T0 - 302_000);
     assertThat(sessions()).isZero();
     assertThat(http().expired()).isEqualTo(1);
   }
@@ -274,40 +274,40 @@ class LegacyFrameImporterTest {
   @Test
   void agesAreEstimatedFromTheNewestTimestampAndCorrectedByLiveUpdates() throws Exception {
     long counter = (1L << 32) + 1_000_000;
-    taking.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
-    taking.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
+    importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
+    importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
     assertThat(cluster.table().count(Kind.RECENT)).isZero();
-    taking.flushRecentEntries();
+    importer.flushRecentEntries();
     assertThat(age(1)).isZero();
     assertThat(age(2)).isEqualTo(10_000);
-    assertThat(taking.clockEstimates().anchored()).isFalse();
+    assertThat(importer.clockEstimates().anchored()).isFalse();
     // A new client arrives 5 s later. Its timestamp shows that the newest entry of the initial dump
     // was already 40 s old.
-    later(Duration.ofSeconds(5));
-    taking.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 45 * HZ), true);
+    advanceTime(Duration.ofSeconds(5));
+    importer.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 45 * HZ), true);
     assertThat(age(3)).isZero();
-    taking.flushRecentEntries();
+    importer.flushRecentEntries();
     assertThat(age(1)).isEqualTo(45_000);
     assertThat(age(2)).isEqualTo(55_000);
-    assertThat(taking.clockEstimates().anchored()).isTrue();
+    assertThat(importer.clockEstimates().anchored()).isTrue();
     assertThat(recent().added()).isEqualTo(3);
     assertThat(recent().frames()).isEqualTo(3);
-    taking.flushRecentEntries();
+    importer.flushRecentEntries();
     assertThat(cluster.offeredMutations()).hasSize(5);
   }
 
   @Test
   void handlesAJiffiesResetAfterTheLegacyMasterReboots() throws Exception {
     long counter = (1L << 32) + 900L * 1_000_000;
-    taking.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
-    taking.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
-    taking.onDumpComplete();
-    taking.onDisconnected();
-    later(Duration.ofMinutes(5));
-    taking.onConnected();
+    importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
+    importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
+    importer.onDumpComplete();
+    importer.onDisconnected();
+    advanceTime(Duration.ofMinutes(5));
+    importer.onConnected();
     long restarted = (1L << 32) + 10_000;
-    taking.onFrame(new PairFrame.Entry(client(2), 64, 1, restarted), false);
-    taking.onDumpComplete();
+    importer.onFrame(new PairFrame.Entry(client(2), 64, 1, restarted), false);
+    importer.onDumpComplete();
     assertThat(age(2)).isZero();
     assertThat(age(1)).isEqualTo(300_000);
   }
@@ -315,23 +315,23 @@ class LegacyFrameImporterTest {
   @Test
   void measuresTheJiffiesRateFromLiveUpdates() throws Exception {
     for (int second = 0; second <= 40; second += 5) {
-      taking.onFrame(new PairFrame.Entry(client(1), 64, 1, 1_000_000 + 1000L * second), true);
-      later(Duration.ofSeconds(5));
+      importer.onFrame(new PairFrame.Entry(client(1), 64, 1, 1_000_000 + 1000L * second), true);
+      advanceTime(Duration.ofSeconds(5));
     }
-    assertThat(taking.clockEstimates().measured()).hasValue(1000);
-    assertThat(taking.clockEstimates().jiffiesPerSecond()).isEqualTo(250);
+    assertThat(importer.clockEstimates().measured()).hasValue(1000);
+    assertThat(importer.clockEstimates().jiffiesPerSecond()).isEqualTo(250);
   }
 
   @Test
   void flushOnTheLegacyMasterDeletesNoEntries() throws Exception {
     for (int i = 1; i <= 4; i++) {
-      taking.onFrame(new PairFrame.Entry(client(i), 64, 1, 1_000_000 + i), false);
+      importer.onFrame(new PairFrame.Entry(client(i), 64, 1, 1_000_000 + i), false);
     }
     for (int i = 1; i <= 4; i++) {
-      taking.onFrame(new PairFrame.EntryGone(client(i)), true);
+      importer.onFrame(new PairFrame.EntryGone(client(i)), true);
     }
-    taking.flushRecentEntries();
-    later(Duration.ofSeconds(61));
+    importer.flushRecentEntries();
+    advanceTime(Duration.ofSeconds(61));
     assertThat(cluster.table().count(Kind.RECENT)).isEqualTo(4);
     assertThat(recent().kept()).isEqualTo(4);
   }
@@ -345,10 +345,10 @@ class LegacyFrameImporterTest {
 
   @Test
   void invalidFramesAreCountedAndIgnored() throws Exception {
-    taking.onFrame(new PairFrame.Refused(6, "empty-key", 0), false);
-    taking.onFrame(new PairFrame.Refused(4, "family", 0), false);
-    taking.onFrame(new PairFrame.Other(3), false);
-    taking.onFrame(new PairFrame.SyncRequest(), false);
+    importer.onFrame(new PairFrame.Refused(6, "empty-key", 0), false);
+    importer.onFrame(new PairFrame.Refused(4, "family", 0), false);
+    importer.onFrame(new PairFrame.Other(3), false);
+    importer.onFrame(new PairFrame.SyncRequest(), false);
     assertThat(http().refused()).containsEntry("empty-key", 1L);
     assertThat(http().refused()).containsEntry("not-from-a-master", 2L);
     assertThat(recent().refused()).containsEntry("family", 1L);
@@ -362,10 +362,10 @@ class LegacyFrameImporterTest {
   @Test
   void impossibleTimestampIsRejectedWithoutAffectingOtherAges() throws Exception {
     long counter = (1L << 32) + 1_000_000;
-    taking.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
-    taking.onFrame(new PairFrame.Entry(client(2), 64, 1, Long.MAX_VALUE / 2000), false);
-    taking.onFrame(new PairFrame.Entry(client(3), 64, 1, counter - 10 * HZ), false);
-    taking.onDumpComplete();
+    importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
+    importer.onFrame(new PairFrame.Entry(client(2), 64, 1, Long.MAX_VALUE / 2000), false);
+    importer.onFrame(new PairFrame.Entry(client(3), 64, 1, counter - 10 * HZ), false);
+    importer.onDumpComplete();
     assertThat(age(1)).isZero();
     assertThat(age(3)).isEqualTo(10_000);
     assertThat(cluster.table().get(client(2))).isNull();
@@ -376,17 +376,17 @@ class LegacyFrameImporterTest {
   void liveUpdatesOverruleFutureTimestamps() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     long year = 365L * 86_400 * HZ;
-    taking.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
-    taking.onFrame(new PairFrame.Entry(client(2), 64, 1, counter + year), false);
-    taking.onDumpComplete();
+    importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
+    importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter + year), false);
+    importer.onDumpComplete();
     assertThat(age(1))
         .as("nothing says otherwise yet")
         .isGreaterThan(Duration.ofDays(364).toMillis());
-    later(Duration.ofSeconds(5));
-    taking.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 5 * HZ), true);
-    later(Duration.ofSeconds(1));
-    taking.onFrame(new PairFrame.Entry(client(4), 64, 1, counter + year), true);
-    taking.flushRecentEntries();
+    advanceTime(Duration.ofSeconds(5));
+    importer.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 5 * HZ), true);
+    advanceTime(Duration.ofSeconds(1));
+    importer.onFrame(new PairFrame.Entry(client(4), 64, 1, counter + year), true);
+    importer.flushRecentEntries();
     assertThat(age(1)).isEqualTo(6_000);
     assertThat(age(3)).isEqualTo(1_000);
     assertThat(cluster.table().get(client(4))).isNull();
@@ -401,20 +401,20 @@ class LegacyFrameImporterTest {
   void delayedDeletionSparesRecordsUsedInTheClusterMeanwhile() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
-      add(0, key, T0);
+      receiveSession(0, key, T0);
     }
     for (int i = 1; i <= 3; i++) {
-      taking.onFrame(new PairFrame.Entry(client(i), 64, 1, counter), true);
+      importer.onFrame(new PairFrame.Entry(client(i), 64, 1, counter), true);
     }
-    later(Duration.ofSeconds(5));
+    advanceTime(Duration.ofSeconds(5));
     cluster.apply(new Mutation.Put(session(0, "used", T0 + 5_000)));
-    gone(0, "used");
-    gone(0, "unused");
-    taking.onFrame(new PairFrame.EntryGone(client(1)), true);
-    taking.onFrame(new PairFrame.EntryGone(client(2)), true);
-    later(Duration.ofSeconds(5));
+    receiveDeletion(0, "used");
+    receiveDeletion(0, "unused");
+    importer.onFrame(new PairFrame.EntryGone(client(1)), true);
+    importer.onFrame(new PairFrame.EntryGone(client(2)), true);
+    advanceTime(Duration.ofSeconds(5));
     cluster.apply(new Mutation.Put(new RecentEntry(client(1), 64, new long[] {now.get()})));
-    later(Duration.ofSeconds(61));
+    advanceTime(Duration.ofSeconds(61));
     assertThat(cluster.table().get(session(0, "used", 0).key())).isNotNull();
     assertThat(cluster.table().get(session(0, "unused", 0).key())).isNull();
     assertThat(cluster.table().get(client(1))).isNotNull();

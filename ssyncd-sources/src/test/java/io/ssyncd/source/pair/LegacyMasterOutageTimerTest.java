@@ -6,17 +6,17 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class LegacyMasterOutageTimerTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(30);
+  private static final Duration OUTAGE_TIMEOUT = Duration.ofSeconds(30);
   private long now = Long.MAX_VALUE - Duration.ofSeconds(10).toNanos();
   private final LegacyMasterOutageTimer absence =
       new LegacyMasterOutageTimer(Duration.ofSeconds(5), now);
 
-  private void later(Duration time) {
+  private void advanceTime(Duration time) {
     now += time.toNanos();
   }
 
   private boolean isTooLong() {
-    return absence.isOutageLongerThan(PATIENCE, now);
+    return absence.isOutageLongerThan(OUTAGE_TIMEOUT, now);
   }
 
   /**
@@ -30,9 +30,9 @@ class LegacyMasterOutageTimerTest {
       absence.onDisconnected(now);
       assertThat(absence.wasLastConnectionStable()).isFalse();
       assertThat(isTooLong()).as("after %d s", i).isFalse();
-      later(Duration.ofSeconds(1));
+      advanceTime(Duration.ofSeconds(1));
     }
-    later(Duration.ofSeconds(1));
+    advanceTime(Duration.ofSeconds(1));
     absence.onConnected(now);
     assertThat(isTooLong()).isFalse();
     absence.onDisconnected(now);
@@ -41,17 +41,17 @@ class LegacyMasterOutageTimerTest {
 
   @Test
   void longLivedConnectionResetsTheAbsenceTimer() {
-    later(Duration.ofSeconds(20));
+    advanceTime(Duration.ofSeconds(20));
     absence.onConnected(now);
-    later(Duration.ofSeconds(60));
+    advanceTime(Duration.ofSeconds(60));
     absence.onDisconnected(now);
     assertThat(absence.wasLastConnectionStable()).isTrue();
     assertThat(isTooLong()).isFalse();
-    later(Duration.ofSeconds(29));
+    advanceTime(Duration.ofSeconds(29));
     absence.onDisconnected(now);
     assertThat(absence.wasLastConnectionStable()).as("one that could not be connected").isFalse();
     assertThat(isTooLong()).isFalse();
-    later(Duration.ofSeconds(2));
+    advanceTime(Duration.ofSeconds(2));
     assertThat(isTooLong()).isTrue();
   }
 }

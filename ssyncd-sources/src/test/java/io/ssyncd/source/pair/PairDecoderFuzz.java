@@ -46,20 +46,20 @@ class PairDecoderFuzz {
     if (frame instanceof PairFrame.Session session
         && PairEncoder.refusal(session.session()).isEmpty()) {
       PairEncoder.session(session.session(), to);
-      again(to, new PairFrame.Session(session.session(), true));
+      assertDecodesTo(to, new PairFrame.Session(session.session(), true));
     } else if (frame instanceof PairFrame.SessionGone gone
         && PairEncoder.refusal(gone.key()).isEmpty()) {
       HttpKey key = gone.key();
       PairEncoder.sessionGone(key, to);
-      again(to, gone);
+      assertDecodesTo(to, gone);
     } else if (frame instanceof PairFrame.Entry entry) {
       PairEncoder.entry(entry.key(), entry.ttl(), entry.jiffies(), to);
       long[] jiffies = entry.jiffies();
-      again(to, new PairFrame.Entry(entry.key(), entry.ttl(), jiffies.length, jiffies));
+      assertDecodesTo(to, new PairFrame.Entry(entry.key(), entry.ttl(), jiffies.length, jiffies));
     }
   }
 
-  private static void again(ByteBuffer sent, PairFrame expected) {
+  private static void assertDecodesTo(ByteBuffer sent, PairFrame expected) {
     byte[] bytes = Arrays.copyOf(sent.array(), sent.position());
     check(PairFrames.decode(bytes).frames().equals(List.of(expected)), "is not read back");
   }

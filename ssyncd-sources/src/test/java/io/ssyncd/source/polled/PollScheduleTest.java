@@ -10,7 +10,7 @@ class PollScheduleTest {
   private static final long MS = 1_000_000;
   private final PollSchedule schedule = new PollSchedule(Duration.ofMillis(200));
 
-  private void quiet(String table, long costNanos) {
+  private void recordUnchangedPolls(String table, long costNanos) {
     for (int i = 0; i <= PollSchedule.QUIET_SCANS; i++) {
       schedule.read(table, 0, costNanos, false);
     }
@@ -23,7 +23,7 @@ class PollScheduleTest {
 
   @Test
   void aQuietTableIsReadAtTheInterval() {
-    quiet("T", 100_000);
+    recordUnchangedPolls("T", 100_000);
     assertThat(schedule.due("T", 0)).isEqualTo(200 * MS);
   }
 
@@ -33,8 +33,8 @@ class PollScheduleTest {
    */
   @Test
   void tablesDueAtSimilarTimesAreReadTogether() {
-    quiet("A", 100_000);
-    quiet("B", 100_000);
+    recordUnchangedPolls("A", 100_000);
+    recordUnchangedPolls("B", 100_000);
     schedule.read("B", 20 * MS, 100_000, false);
 
     long idle = schedule.idle(Set.of("A", "B"), 199 * MS, 1000 * MS);
@@ -45,14 +45,14 @@ class PollScheduleTest {
 
   @Test
   void hintIsNotDelayedToBatchTables() {
-    quiet("A", 100_000);
+    recordUnchangedPolls("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
   }
 
   @Test
   void idleTimeNeverExceedsTheGivenMaximum() {
-    quiet("A", 100_000);
+    recordUnchangedPolls("A", 100_000);
     assertThat(schedule.idle(Set.of("A"), 0, 150 * MS)).isEqualTo(150 * MS);
     assertThat(schedule.idle(Set.of(), 0, 150 * MS)).isEqualTo(150 * MS);
     assertThat(schedule.idle(Set.of("new"), 0, 150 * MS)).isEqualTo(10 * MS);
@@ -60,7 +60,7 @@ class PollScheduleTest {
 
   @Test
   void aChangingTableIsReadFaster() {
-    quiet("T", 100_000);
+    recordUnchangedPolls("T", 100_000);
     schedule.read("T", 0, 100_000, true);
     assertThat(schedule.due("T", 0)).isEqualTo(50 * MS);
   }
@@ -85,9 +85,9 @@ class PollScheduleTest {
 
   @Test
   void onlyExpensiveTablesArePolledLessOften() {
-    quiet("small", 100_000);
-    quiet("large", 300 * MS);
-    quiet("small", 100_000);
+    recordUnchangedPolls("small", 100_000);
+    recordUnchangedPolls("large", 300 * MS);
+    recordUnchangedPolls("small", 100_000);
     assertThat(schedule.pauseNanos("large")).isEqualTo(10_000 * MS);
     assertThat(schedule.pauseNanos("small")).isEqualTo(200 * MS);
   }
@@ -106,8 +106,8 @@ class PollScheduleTest {
 
   @Test
   void hintAdvancesThePollOfCheapTablesOnly() {
-    quiet("small", 20_000);
-    quiet("large", 300 * MS);
+    recordUnchangedPolls("small", 20_000);
+    recordUnchangedPolls("large", 300 * MS);
     long large = schedule.due("large", 0);
 
     schedule.hint(3 * MS);
@@ -120,7 +120,7 @@ class PollScheduleTest {
 
   @Test
   void hintLongAfterTheLastPollTriggersAnImmediatePoll() {
-    quiet("T", 20_000);
+    recordUnchangedPolls("T", 20_000);
     schedule.hint(70 * MS);
     assertThat(schedule.due("T", 70 * MS)).isEqualTo(70 * MS);
   }
@@ -132,7 +132,7 @@ class PollScheduleTest {
   @Test
   void hintTriggersAnImmediatePollEvenWithManyTables() {
     for (int i = 0; i < 100; i++) {
-      quiet("T" + i, 100_000);
+      recordUnchangedPolls("T" + i, 100_000);
     }
     schedule.hint(20 * MS);
     assertThat(schedule.due("T7", 20 * MS)).isEqualTo(20 * MS);
@@ -153,9 +153,9 @@ class PollScheduleTest {
   }
 
   @Test
-  void paceReportsTheMostExpensiveTable() {
-    quiet("small", 20_000);
-    quiet("large", 300 * MS);
+  void statisticsDescribeTheMostExpensiveTable() {
+    recordUnchangedPolls("small", 20_000);
+    recordUnchangedPolls("large", 300 * MS);
     assertThat(schedule.pace()).isEqualTo(new PollSchedule.Pace(300 * MS, 10_000 * MS));
     assertThat(schedule.isCheap("large")).isFalse();
     assertThat(schedule.isCheap("small")).isTrue();
@@ -171,7 +171,7 @@ class PollScheduleTest {
     long spent = 0;
     long end = 20_000 * MS;
     for (int i = 0; i < tables; i++) {
-      quiet("T" + i, cost);
+      recordUnchangedPolls("T" + i, cost);
     }
     while (now < end) {
       schedule.hint(now);
@@ -190,7 +190,7 @@ class PollScheduleTest {
 
   @Test
   void forgetsRemovedTables() {
-    quiet("T", 10_000 * MS);
+    recordUnchangedPolls("T", 10_000 * MS);
     schedule.retain(Set.of());
     assertThat(schedule.due("T", 5)).isEqualTo(5);
   }

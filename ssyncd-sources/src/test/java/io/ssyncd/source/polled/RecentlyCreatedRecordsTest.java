@@ -14,7 +14,7 @@ class RecentlyCreatedRecordsTest {
 
   private boolean isUnsettledWhenNoted(long atMs) {
     created.onCreated(KEY, atMs);
-    return created.isUnsettled(KEY, atMs);
+    return created.wasCreatedRecently(KEY, atMs);
   }
 
   @Test

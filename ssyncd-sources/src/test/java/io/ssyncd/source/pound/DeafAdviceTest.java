@@ -22,12 +22,12 @@ class DeafAdviceTest {
       assertThat(monitor.inputReader().readLine()).isEqualTo("up");
       long worker = monitor.children().findFirst().orElseThrow().pid();
 
-      Warning monitored = deaf(worker);
+      Warning monitored = noEventsWarningFor(worker);
       assertThat(monitored.fields()).containsEntry("monitor", "true");
       assertThat(monitored.text()).contains("kill -9 " + worker);
       assertThat(WarningCatalogue.adviceFor(monitored)).contains("kill -9 " + worker);
 
-      Warning single = deaf(monitor.pid());
+      Warning single = noEventsWarningFor(monitor.pid());
       assertThat(single.fields()).containsEntry("monitor", "false");
       assertThat(single.text()).contains("Restart this Pound").doesNotContain("kill");
       assertThat(WarningCatalogue.adviceFor(single)).startsWith("Restart");
@@ -49,7 +49,7 @@ class DeafAdviceTest {
     assertThat(warning.text()).contains("Restart this Pound").doesNotContain("kill");
   }
 
-  private static Warning deaf(long pid) {
+  private static Warning noEventsWarningFor(long pid) {
     return PoundLinkHealth.noEventsWarning(SOCKET, PeerProcess.findRunning(pid).orElseThrow());
   }
 }

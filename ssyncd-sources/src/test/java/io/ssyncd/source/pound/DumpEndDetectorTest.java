@@ -104,18 +104,18 @@ class DumpEndDetectorTest {
 
   @Test
   void emptyResponseMeansPoundSendsNoSessionEvents() throws IOException {
-    assertThat(afterAll().liveness()).isEqualTo(Dump.Liveness.DEAF);
+    assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
   void dumpWithoutItsCanaryDoesNotProveLiveness() throws IOException {
     dump.onCanary(OLDER);
-    Dump done = afterAll();
+    Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);
     assertThat(done.proves()).isFalse();
   }
 
-  private Dump afterAll() throws IOException {
+  private Dump runDumpToCompletion() throws IOException {
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 0)).isNull();
     assertThat(advance(0, 6)).isNull();

@@ -34,25 +34,25 @@ class FarmConfigAgainstSimulatorTest {
   void parsersAgreeOnARealisticConfiguration() throws Exception {
     Path file = FarmConfigTest.resource("shop.cfg");
 
-    agree(FarmConfig.read(file), PoundCfgReader.read(file));
+    assertAgreement(FarmConfig.read(file), PoundCfgReader.read(file));
   }
 
   @Test
   void parsersAgreeOnRandomFarms() throws Exception {
     Random random = Seed.random();
     for (int round = 0; round < 300; round++) {
-      Farm farm = new Farm("f1", some(random, 4, l -> listener(random)), services(random, 2));
+      Farm farm = new Farm("f1", randomList(random, 4, l -> listener(random)), services(random, 2));
       Path file = Files.writeString(dir.resolve("f1.cfg"), PoundCfgWriter.write(farm, "Daemon 0"));
 
       FarmConfig config = FarmConfig.read(file, "f1");
 
-      agree(config, farm);
-      agree(config, PoundCfgReader.read(file));
+      assertAgreement(config, farm);
+      assertAgreement(config, PoundCfgReader.read(file));
       assertThat(config.unknownDirectives()).isEmpty();
     }
   }
 
-  private static void agree(FarmConfig config, Farm farm) {
+  private static void assertAgreement(FarmConfig config, Farm farm) {
     assertThat(config.name()).isEqualTo(farm.name());
     assertThat(config.listeners()).hasSameSizeAs(farm.listeners());
     for (int l = 0; l < farm.listeners().size(); l++) {
@@ -65,7 +65,7 @@ class FarmConfigAgainstSimulatorTest {
         assertThat(service.ttl()).hasSeconds(services.get(s).ttlSeconds());
         assertThat(service.backends()).hasSameSizeAs(services.get(s).backends());
         for (int b = 0; b < service.backends().size(); b++) {
-          agree(config, l, s, b, services.get(s).backends().get(b));
+          assertAgreement(config, l, s, b, services.get(s).backends().get(b));
         }
       }
     }
@@ -75,7 +75,8 @@ class FarmConfigAgainstSimulatorTest {
    * Asserts that a session on the backend is accepted, unless the backend is disabled or its
    * service has no sticky sessions.
    */
-  private static void agree(FarmConfig config, int l, int s, int b, Farm.Backend backend) {
+  private static void assertAgreement(
+      FarmConfig config, int l, int s, int b, Farm.Backend backend) {
     HttpKey key = new HttpKey("f1", l, s, Bytes.utf8("k"));
     HttpSession session = new HttpSession(key, b, Bytes.utf8(backend.content()), 1000);
 
@@ -88,15 +89,15 @@ class FarmConfigAgainstSimulatorTest {
   }
 
   private static Farm.Listener listener(Random random) {
-    return new Farm.Listener(any(random, ADDRESSES), 80, services(random, 4));
+    return new Farm.Listener(randomElement(random, ADDRESSES), 80, services(random, 4));
   }
 
   private static List<Farm.Service> services(Random random, int most) {
-    return some(random, most, s -> service(random, s));
+    return randomList(random, most, s -> service(random, s));
   }
 
   private static Farm.Service service(Random random, int position) {
-    SimulatorSessionType type = any(random, List.of(SimulatorSessionType.values()));
+    SimulatorSessionType type = randomElement(random, List.of(SimulatorSessionType.values()));
     boolean kept = type != SimulatorSessionType.NONE;
     boolean named =
         type == SimulatorSessionType.COOKIE
@@ -107,14 +108,14 @@ class FarmConfigAgainstSimulatorTest {
         type,
         named ? "id" : "",
         kept ? (random.nextInt(5) == 0 ? -1 : 1 + random.nextInt(5000)) : 0,
-        some(random, 5, b -> backend(random)),
-        random.nextInt(4) == 0 ? backend(any(random, ADDRESSES), random) : null);
+        randomList(random, 5, b -> backend(random)),
+        random.nextInt(4) == 0 ? backend(randomElement(random, ADDRESSES), random) : null);
   }
 
   private static Farm.Backend backend(Random random) {
     return random.nextInt(6) == 0
         ? Farm.Backend.of(Farm.Backend.REDIRECT, 0)
-        : backend(any(random, ADDRESSES), random);
+        : backend(randomElement(random, ADDRESSES), random);
   }
 
   private static Farm.Backend backend(String address, Random random) {
@@ -122,11 +123,11 @@ class FarmConfigAgainstSimulatorTest {
         address, 1 + random.nextInt(65535), 1 + random.nextInt(9), random.nextInt(4) == 0);
   }
 
-  private static <T> List<T> some(Random random, int most, IntFunction<T> one) {
+  private static <T> List<T> randomList(Random random, int most, IntFunction<T> one) {
     return IntStream.range(0, random.nextInt(most + 1)).mapToObj(one).toList();
   }
 
-  private static <T> T any(Random random, List<T> of) {
+  private static <T> T randomElement(Random random, List<T> of) {
     return of.get(random.nextInt(of.size()));
   }
 }

@@ -34,7 +34,7 @@ class FarmConfigTest {
   @Test
   void parsesListenersServicesAndBackendsInPoundsIdOrder() throws Exception {
     // The expected order is the one that poundctl lists for Pound 2.8a.15 running with this file.
-    assertThat(described(shop()))
+    assertThat(describe(shop()))
         .isEqualTo(
             """
             shop, sessions outside of listeners
@@ -215,7 +215,7 @@ class FarmConfigTest {
   void includedFilesAreExpandedInPlace() throws Exception {
     FarmConfig older = FarmConfig.read(resource("older/farm.cfg"), "older");
 
-    assertThat(described(older))
+    assertThat(describe(older))
         .isEqualTo(
             """
             older
@@ -373,7 +373,7 @@ class FarmConfigTest {
    * Formats the configuration with one line for the farm and for each listener, service and
    * backend, including their positions.
    */
-  private static String described(FarmConfig config) {
+  private static String describe(FarmConfig config) {
     StringBuilder out = new StringBuilder(config.name());
     out.append(config.globalSessions() ? ", sessions outside of listeners\n" : "\n");
     for (int l = 0; l < config.listeners().size(); l++) {

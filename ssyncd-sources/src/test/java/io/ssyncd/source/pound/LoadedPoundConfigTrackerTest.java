@@ -56,12 +56,12 @@ class LoadedPoundConfigTrackerTest {
     do {
       Files.deleteIfExists(link);
       Files.createSymbolicLink(link, Path.of("v1"));
-    } while (!changed(link).isAfter(changed(moved)));
+    } while (!ctimeOf(link).isAfter(ctimeOf(moved)));
     assertThat(PoundFarm.read(link.resolve("shop.cfg"), FARM).lastChanged())
-        .isEqualTo(changed(link));
+        .isEqualTo(ctimeOf(link));
   }
 
-  private static Instant changed(Path path) throws Exception {
+  private static Instant ctimeOf(Path path) throws Exception {
     Object time = Files.getAttribute(path, "unix:ctime", LinkOption.NOFOLLOW_LINKS);
     return ((FileTime) time).toInstant();
   }

@@ -31,14 +31,14 @@ class PoundMonitorTest {
             new PoundLink(config, new FarmFile("f1", Optional.empty()), Runnable::run)) {
       server.bind(UnixDomainSocketAddress.of(config.socket()));
       PoundMonitor monitor = new PoundMonitor(link, Duration.ofMillis(20), Duration.ofMillis(20));
-      assertThat(monitor.check().state()).isEqualTo(Readiness.State.CATCHING_UP);
+      assertThat(monitor.checkReadiness().state()).isEqualTo(Readiness.State.CATCHING_UP);
       link.open();
       try (SocketChannel pound = server.accept()) {
         pound.configureBlocking(false);
         awaitReadyWhileReading(pound, monitor);
         await()
             .until(
-                monitor::check,
+                monitor::checkReadiness,
                 Readiness.unavailable("Pound does not read its session socket")::equals);
         awaitReadyWhileReading(pound, monitor);
       }
@@ -50,6 +50,6 @@ class PoundMonitorTest {
         .until(
             () ->
                 pound.read(ByteBuffer.allocate(4096)) >= 0
-                    && monitor.check().equals(Readiness.READY));
+                    && monitor.checkReadiness().equals(Readiness.READY));
   }
 }

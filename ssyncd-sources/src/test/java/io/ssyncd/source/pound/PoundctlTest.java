@@ -86,7 +86,7 @@ class PoundctlTest {
       int length = 1 + random.nextInt(39);
       for (int k = 0; k < length; k++) {
         boolean awkward = random.nextInt(3) == 0;
-        key.append(awkward ? "\\\"&<>'\n=/ ".charAt(random.nextInt(10)) : any(random));
+        key.append(awkward ? "\\\"&<>'\n=/ ".charAt(random.nextInt(10)) : randomNonNulChar(random));
       }
       String text = key.toString().replace("/>\n", "/>_");
       expected.add("3/4 " + text + " " + i);
@@ -101,7 +101,7 @@ class PoundctlTest {
     assertThat(sessions).isEqualTo(expected);
   }
 
-  private static char any(Random random) {
+  private static char randomNonNulChar(Random random) {
     return (char) (1 + random.nextInt(255));
   }
 

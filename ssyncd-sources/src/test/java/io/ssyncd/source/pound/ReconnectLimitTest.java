@@ -9,14 +9,15 @@ import org.junit.jupiter.api.Test;
 class ReconnectLimitTest {
   private final ReconnectLimit limit = new ReconnectLimit();
 
-  private boolean at(int second) {
+  private boolean tryAcquireAt(int second) {
     return limit.tryAcquire(TimeUnit.SECONDS.toNanos(second));
   }
 
   @Test
   void thePauseDoublesUpToFiveMinutesAndIsResetAfterAQuietPeriod() {
-    assertThat(IntStream.range(0, 1200).filter(this::at).toArray())
+    assertThat(IntStream.range(0, 1200).filter(this::tryAcquireAt).toArray())
         .containsExactly(0, 2, 6, 14, 30, 62, 126, 254, 510, 810, 1110);
-    assertThat(IntStream.range(1800, 1805).filter(this::at).toArray()).containsExactly(1800, 1802);
+    assertThat(IntStream.range(1800, 1805).filter(this::tryAcquireAt).toArray())
+        .containsExactly(1800, 1802);
   }
 }

@@ -25,12 +25,12 @@ class KinTest {
 
   @Test
   void doesNotKillAnUnrelatedProcessWithAnEmptyEnvironment() throws Exception {
-    Process stranger = new ProcessBuilder("env", "-i", "sleep", "1000").start();
+    Process unrelated = new ProcessBuilder("env", "-i", "sleep", "1000").start();
     try {
       assertThat(new Kin().killRest()).isTrue();
-      assertThat(stranger.isAlive()).isTrue();
+      assertThat(unrelated.isAlive()).isTrue();
     } finally {
-      stranger.destroyForcibly();
+      unrelated.destroyForcibly();
     }
   }
 }

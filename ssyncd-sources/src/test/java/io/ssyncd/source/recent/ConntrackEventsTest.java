@@ -61,7 +61,7 @@ class ConntrackEventsTest {
     events.stop();
     await().until(() -> ProcessHandle.of(tool).isEmpty());
     assertThat(events.isRunning()).isFalse();
-    assertThat(events.restarts()).isZero();
+    assertThat(events.restartCount()).isZero();
   }
 
   @Test
@@ -85,7 +85,7 @@ class ConntrackEventsTest {
   void exitedProcessIsRestartedAndItsOutputIsInTheWarning() throws Exception {
     start("echo 'Operation not permitted'\nexit 1");
 
-    await().until(() -> events.restarts() >= 2);
+    await().until(() -> events.restartCount() >= 2);
     assertThat(health.warnings())
         .singleElement()
         .satisfies(

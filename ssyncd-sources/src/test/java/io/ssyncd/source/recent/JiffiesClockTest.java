@@ -168,15 +168,15 @@ class JiffiesClockTest {
    */
   @Test
   void readingIsTimestampedAfterTheFirstReadOfTimerList() throws Exception {
-    AtomicLong asked = new AtomicLong();
+    AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
             ("now at 5 nsecs\n\ncpu: 0\n" + " active timers:\n".repeat(300) + "jiffies: 5\n")
                 .getBytes(StandardCharsets.US_ASCII));
-    PieceByPiece list =
+    ChunkedChannel list =
         to -> {
           if (text.position() > 0) {
-            asked.compareAndSet(0, System.nanoTime());
+            secondReadNanos.compareAndSet(0, System.nanoTime());
           } else {
             assertThat(to.remaining()).isEqualTo(TimerListJiffiesReader.FIRST_BYTES);
           }
@@ -189,10 +189,10 @@ class JiffiesClockTest {
     JiffiesReader.Reading reading = new TimerListJiffiesReader(Path.of("timer_list")).read(list);
 
     assertThat(reading.jiffies()).isEqualTo(5);
-    assertThat(asked.get() - reading.nanos()).isNotNegative();
+    assertThat(secondReadNanos.get() - reading.nanos()).isNotNegative();
   }
 
-  private interface PieceByPiece extends ReadableByteChannel {
+  private interface ChunkedChannel extends ReadableByteChannel {
     @Override
     default boolean isOpen() {
       return true;

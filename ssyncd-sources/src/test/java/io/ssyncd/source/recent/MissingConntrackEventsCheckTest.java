@@ -21,7 +21,7 @@ class MissingConntrackEventsCheckTest {
   @TempDir private Path dir;
 
   @BeforeEach
-  void make() {
+  void createCheck() {
     conntrack = new MissingConntrackEventsCheck(() -> silent, health, dir.resolve("events"));
   }
 

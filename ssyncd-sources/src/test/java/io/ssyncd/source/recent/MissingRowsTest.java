@@ -99,7 +99,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   @Test
   void aRowThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
-    intake.addDropWatermark(key(A).scope(), System.currentTimeMillis());
+    intake.recordBulkDeletionTime(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
         ParsedRecentRows.formatRow(A, 0, then),

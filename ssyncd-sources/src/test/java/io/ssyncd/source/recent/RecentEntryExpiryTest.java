@@ -56,12 +56,12 @@ class RecentEntryExpiryTest {
     return new RecentKey(table, address.toBytes());
   }
 
-  private void hold(String table, RecentAddress address, Duration age) {
+  private void replicate(String table, RecentAddress address, Duration age) {
     long seen = System.currentTimeMillis() - age.toMillis();
     intake.apply(new Mutation.Put(new RecentEntry(key(table, address), 64, seen)));
   }
 
-  private boolean holds(String table, RecentAddress address) {
+  private boolean isReplicated(String table, RecentAddress address) {
     return intake.table().get(key(table, address)) != null;
   }
 
@@ -71,24 +71,24 @@ class RecentEntryExpiryTest {
 
   @Test
   void expiredRecordIsDeletedOnceTheKernelNoLongerHasIt() {
-    hold("T", A, MINUTE.plus(RecentEntryExpiry.GRACE));
-    hold("T", B, MINUTE.plus(RecentEntryExpiry.GRACE));
-    hold("T", C, MINUTE.minusSeconds(30));
-    hold("unknown", A, MINUTE.multipliedBy(9));
-    hold("missing", A, MINUTE.multipliedBy(9));
+    replicate("T", A, MINUTE.plus(RecentEntryExpiry.GRACE));
+    replicate("T", B, MINUTE.plus(RecentEntryExpiry.GRACE));
+    replicate("T", C, MINUTE.minusSeconds(30));
+    replicate("unknown", A, MINUTE.multipliedBy(9));
+    replicate("missing", A, MINUTE.multipliedBy(9));
     files.set("T", row(B, MINUTE.plus(RecentEntryExpiry.GRACE).plusSeconds(1)));
     files.set("unknown");
     source.start(intake);
 
-    await().until(() -> !holds("T", A));
-    assertThat(holds("T", B)).as("the kernel holds it").isTrue();
-    assertThat(holds("T", C)).as("its time is not over").isTrue();
+    await().until(() -> !isReplicated("T", A));
+    assertThat(isReplicated("T", B)).as("the kernel holds it").isTrue();
+    assertThat(isReplicated("T", C)).as("its time is not over").isTrue();
 
     laterMs = MINUTE.plus(RecentEntryExpiry.GRACE).toMillis();
-    await().until(() -> !holds("T", C));
+    await().until(() -> !isReplicated("T", C));
     assertThat(intake.offeredMutations()).hasSize(2);
-    assertThat(holds("unknown", A)).as("no policy").isTrue();
-    assertThat(holds("missing", A)).as("no table").isTrue();
+    assertThat(isReplicated("unknown", A)).as("no policy").isTrue();
+    assertThat(isReplicated("missing", A)).as("no table").isTrue();
   }
 
   @Test
@@ -121,13 +121,13 @@ class RecentEntryExpiryTest {
         row(A, MINUTE.plus(RecentEntryExpiry.GRACE).plusSeconds(1)),
         row(B, Duration.ofSeconds(5)));
     source.start(intake);
-    await().until(() -> holds("T", A) && holds("T", B));
+    await().until(() -> isReplicated("T", A) && isReplicated("T", B));
 
     files.recreate("T");
 
     await().until(() -> intake.replacementCount() == 1);
-    await().until(() -> !holds("T", A));
-    assertThat(holds("T", B)).isTrue();
+    await().until(() -> !isReplicated("T", A));
+    assertThat(isReplicated("T", B)).isTrue();
     assertThat(source.status().warnings())
         .anyMatch(w -> w.code().equals("table-emptied") && w.text().contains("lost 2 entries"));
   }
@@ -136,11 +136,11 @@ class RecentEntryExpiryTest {
   void removalOfOnlyExpiredRowsTriggersNoWriteBack() {
     files.set("T", row(A, MINUTE.plusSeconds(5)), row(B, MINUTE.plusSeconds(5)));
     source.start(intake);
-    await().until(() -> holds("T", A) && holds("T", B));
+    await().until(() -> isReplicated("T", A) && isReplicated("T", B));
 
     files.set("T", row(C, Duration.ZERO));
 
-    await().until(() -> holds("T", C) && !holds("T", A) && !holds("T", B));
+    await().until(() -> isReplicated("T", C) && !isReplicated("T", A) && !isReplicated("T", B));
     assertThat(intake.replacementCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }

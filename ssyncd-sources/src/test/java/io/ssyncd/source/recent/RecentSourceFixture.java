@@ -77,11 +77,11 @@ abstract class RecentSourceFixture {
   /** Waits until at least two more polls of table T have started and finished. */
   void awaitTwoPolls() {
     KernelTable table = tables.table("T");
-    long now = readings(table);
-    await().until(() -> readings(table) > now + 3);
+    long now = scanCountOf(table);
+    await().until(() -> scanCountOf(table) > now + 3);
   }
 
-  static long readings(KernelTable table) {
+  static long scanCountOf(KernelTable table) {
     table.lock().lock();
     try {
       return table.scanCount;

@@ -94,7 +94,7 @@ class RecentSourceTest extends RecentSourceFixture {
     await().during(Duration.ofMillis(100)).until(() -> source.status().warnings(), List::isEmpty);
 
     tables.takenInElsewhere(table -> false);
-    await().until(() -> warned("xt-recent-missing"));
+    await().until(() -> hasWarning("xt-recent-missing"));
   }
 
   /**
@@ -114,10 +114,10 @@ class RecentSourceTest extends RecentSourceFixture {
     files.set("U", ParsedRecentRows.formatRow(A, 64, then));
     files.makeUnreadable("U");
     startWith(ParsedRecentRows.formatRow(A, 64, then));
-    await().until(() -> warned("table-unreadable"));
+    await().until(() -> hasWarning("table-unreadable"));
 
     files.drop("U");
-    await().until(() -> !warned("table-unreadable"));
+    await().until(() -> !hasWarning("table-unreadable"));
     assertThat(replicatedCount()).isEqualTo(1);
   }
 
@@ -125,13 +125,13 @@ class RecentSourceTest extends RecentSourceFixture {
   void aSourceThatIsStoppedWarnsOfNothing() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.drop("T");
-    await().until(() -> warned("table-missing"));
+    await().until(() -> hasWarning("table-missing"));
 
     source.stop();
     assertThat(source.status().warnings()).isEmpty();
   }
 
-  private boolean warned(String code) {
+  private boolean hasWarning(String code) {
     return source.status().warnings().stream().anyMatch(w -> w.code().equals(code));
   }
 
@@ -255,7 +255,7 @@ class RecentSourceTest extends RecentSourceFixture {
         .satisfies(w -> assertThat(w.code() + w.text()).matches("table-hits.*\\bT\\b.*4096.*"));
 
     files.set("T", ParsedRecentRows.formatRow(A, 64, then));
-    await().until(() -> !warned("table-hits"));
+    await().until(() -> !hasWarning("table-hits"));
   }
 
   @Test
@@ -327,20 +327,23 @@ class RecentSourceTest extends RecentSourceFixture {
     MissingConntrackEventsCheck silence =
         new MissingConntrackEventsCheck(
             () -> false, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
-    RecentPoller session = new RecentPoller(tables, intake, health, new WriteBack(), silence);
+    RecentPoller poller = new RecentPoller(tables, intake, health, new WriteBack(), silence);
     files.set("T", ParsedRecentRows.formatRow(A, 64, then));
-    Thread thread = new Thread(session);
+    Thread thread = new Thread(poller);
     thread.start();
     try {
       // Trigger polls until the schedule has enough samples to use the configured interval.
       await()
-          .until(() -> hinted(session, readings(tables.table("T")) > PollSchedule.LOOKS_WEIGHED));
+          .until(
+              () ->
+                  requestScanUnlessDone(
+                      poller, scanCountOf(tables.table("T")) > PollSchedule.LOOKS_WEIGHED));
       files.makeReadEndless("T");
-      await().until(() -> hinted(session, "T".equals(files.tableBeingRead())));
+      await().until(() -> requestScanUnlessDone(poller, "T".equals(files.tableBeingRead())));
       files.set(
           "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
       int pieces = files.chunksDelivered();
-      session.requestEarlyScan();
+      poller.requestEarlyScan();
       await().until(() -> files.chunksDelivered() > pieces + 30);
       assertThat(replicatedEntry(B)).isNull();
       files.makeReadEndless(null);
@@ -348,14 +351,14 @@ class RecentSourceTest extends RecentSourceFixture {
       await().until(() -> replicatedEntry(B) != null);
     } finally {
       files.makeReadEndless(null);
-      session.stop();
+      poller.stop();
       thread.join();
     }
   }
 
-  private static boolean hinted(RecentPoller session, boolean enough) {
+  private static boolean requestScanUnlessDone(RecentPoller poller, boolean enough) {
     if (!enough) {
-      session.requestEarlyScan();
+      poller.requestEarlyScan();
     }
     return enough;
   }

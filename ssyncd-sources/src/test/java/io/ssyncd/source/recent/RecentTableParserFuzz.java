@@ -12,12 +12,12 @@ import com.code_intelligence.jazzer.mutation.annotation.NotNull;
 class RecentTableParserFuzz {
   @FuzzTest(maxDuration = "5s")
   void parsesArbitraryInputIdenticallyInChunksAndAtOnce(byte @NotNull [] text) {
-    ParsedRecentRows whole = ParsedRecentRows.of(text, Integer.MAX_VALUE);
-    ParsedRecentRows pieces = ParsedRecentRows.of(text, 1 + text.length / 3);
-    assertThat(pieces.rows).isEqualTo(whole.rows);
-    assertThat(pieces.malformed).isEqualTo(whole.malformed);
+    ParsedRecentRows parsedAtOnce = ParsedRecentRows.of(text, Integer.MAX_VALUE);
+    ParsedRecentRows parsedInChunks = ParsedRecentRows.of(text, 1 + text.length / 3);
+    assertThat(parsedInChunks.rows).isEqualTo(parsedAtOnce.rows);
+    assertThat(parsedInChunks.malformed).isEqualTo(parsedAtOnce.malformed);
 
-    for (RecentRow row : whole.rows) {
+    for (RecentRow row : parsedAtOnce.rows) {
       long[] stamps = new long[row.stamps()];
       for (int i = 0; i < stamps.length; i++) {
         stamps[i] = row.stamp(i);

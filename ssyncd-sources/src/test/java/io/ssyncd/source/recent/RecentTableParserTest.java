@@ -110,9 +110,9 @@ class RecentTableParserTest {
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 1,2|48|stamp is missing",
         "src=10.0.0.1 ttl: 1 last_seen: 1 oldest_pkt: 1 18446744073709551616|66|64-bit",
       })
-  void reportsMalformedRowAndParsesTheRest(String nonsense, int column, String problem) {
+  void reportsMalformedRowAndParsesTheRest(String malformedLine, int column, String problem) {
     String good = ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 0, 0, 9), 64, 5, 6);
-    ParsedRecentRows read = ParsedRecentRows.of(good + nonsense + "\n" + good);
+    ParsedRecentRows read = ParsedRecentRows.of(good + malformedLine + "\n" + good);
 
     assertThat(read.rows).hasSize(2);
     assertThat(read.malformed).hasSize(1);
@@ -126,18 +126,18 @@ class RecentTableParserTest {
   @Test
   void reportsTruncatedRowAsMalformedAtEveryOffset() {
     byte[] text = RECORDED.getBytes(StandardCharsets.US_ASCII);
-    ParsedRecentRows whole = ParsedRecentRows.of(RECORDED);
+    ParsedRecentRows complete = ParsedRecentRows.of(RECORDED);
     for (int length = 0; length < text.length; length++) {
       ParsedRecentRows read = ParsedRecentRows.of(Arrays.copyOf(text, length), 7);
       boolean betweenRows = length == 0 || text[length - 1] == '\n';
       assertThat(read.malformed).as("%d bytes", length).hasSize(betweenRows ? 0 : 1);
-      assertThat(read.rows).isEqualTo(whole.rows.subList(0, read.rows.size()));
+      assertThat(read.rows).isEqualTo(complete.rows.subList(0, read.rows.size()));
     }
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 64, 4096})
-  void parsesRandomRowsInChunksOfAnySize(int piece) {
+  void parsesRandomRowsInChunksOfAnySize(int chunkSize) {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     StringBuilder text = new StringBuilder();
@@ -166,7 +166,7 @@ class RecentTableParserTest {
     }
 
     ParsedRecentRows read =
-        ParsedRecentRows.of(text.toString().getBytes(StandardCharsets.US_ASCII), piece);
+        ParsedRecentRows.of(text.toString().getBytes(StandardCharsets.US_ASCII), chunkSize);
 
     assertThat(read.malformed).as("-Dssyncd.seed=%d", seed).isEmpty();
     assertThat(read.rows).as("-Dssyncd.seed=%d", seed).isEqualTo(expected.rows);

@@ -94,7 +94,7 @@ final class Balancer implements AutoCloseable {
    * Runs a shell script in the balancer's network namespace. The script stops at the first failed
    * command.
    */
-  void shell(String script) throws IOException, InterruptedException {
+  void runShell(String script) throws IOException, InterruptedException {
     String unused = namespace.run("sh", "-ec", script);
   }
 
@@ -111,7 +111,7 @@ final class Balancer implements AutoCloseable {
   }
 
   void setForwarding(boolean on) throws IOException, InterruptedException {
-    shell("echo " + (on ? 1 : 0) + " >/proc/sys/net/ipv4/ip_forward");
+    runShell("echo " + (on ? 1 : 0) + " >/proc/sys/net/ipv4/ip_forward");
   }
 
   void setLink(boolean up) throws IOException, InterruptedException {
@@ -122,13 +122,13 @@ final class Balancer implements AutoCloseable {
    * Takes the network link down and up three times. Each down or up phase lasts for the given
    * duration.
    */
-  void flapLink(Duration each) throws IOException, InterruptedException {
+  void flapLink(Duration phaseDuration) throws IOException, InterruptedException {
     for (int i = 0; i < 3; i++) {
       if (i > 0) {
-        Thread.sleep(each.toMillis());
+        Thread.sleep(phaseDuration.toMillis());
       }
       setLink(false);
-      Thread.sleep(each.toMillis());
+      Thread.sleep(phaseDuration.toMillis());
       setLink(true);
     }
   }
@@ -183,7 +183,7 @@ final class Balancer implements AutoCloseable {
   void powerOff() throws IOException, InterruptedException {
     setLink(false);
     killProcesses();
-    shell(
+    runShell(
         """
         ip address flush dev eth0 to %s/32
         nft flush ruleset

@@ -156,8 +156,8 @@ final class BalancerDaemon {
    *     if there is none
    * @return the reason why the command failed; empty if it exited with 0
    */
-  Optional<String> runCommand(String verb, String argument) {
-    ObjectNode request = ControlCall.request(verb);
+  Optional<String> runCommand(String commandName, String argument) {
+    ObjectNode request = ControlCall.request(commandName);
     if (!argument.isEmpty()) {
       request.put("to", argument);
     }
@@ -166,9 +166,10 @@ final class BalancerDaemon {
       return reply.exit() == 0
           ? Optional.empty()
           : Optional.of(
-              "%s on %s exited %d: %s".formatted(verb, name, reply.exit(), reply.error()));
+              "%s on %s exited %d: %s".formatted(commandName, name, reply.exit(), reply.error()));
     } catch (IOException e) {
-      return Optional.of("%s on %s got no response: %s".formatted(verb, name, e.getMessage()));
+      return Optional.of(
+          "%s on %s got no response: %s".formatted(commandName, name, e.getMessage()));
     }
   }
 }

@@ -46,7 +46,8 @@ final class BulkSessionGenerator {
    * Creates sessions by sending requests with new cookies, at most {@code perSecond} per second.
    * Returns after {@code count} requests or when the time limit expires.
    */
-  static Result create(NetworkNamespace clientHost, int count, int perSecond, Duration limit)
+  static Result generateSessions(
+      NetworkNamespace clientHost, int count, int perSecond, Duration limit)
       throws IOException, InterruptedException {
     BulkSessionGenerator load = new BulkSessionGenerator(count, perSecond, limit);
     ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
@@ -75,7 +76,9 @@ final class BulkSessionGenerator {
           long due = startNanos + started.getAndIncrement() * 1_000_000_000L / perSecond;
           TimeUnit.NANOSECONDS.sleep(due - System.nanoTime());
           String cookie = "bulk" + KEYS.incrementAndGet();
-          socket.getOutputStream().write(HttpMessages.request(MishapFarms.BULK_PATH, cookie, true));
+          socket
+              .getOutputStream()
+              .write(HttpMessages.buildRequest(MishapFarms.BULK_PATH, cookie, true));
           String unused = HttpMessages.readBody(in);
           created.incrementAndGet();
         }
@@ -88,6 +91,6 @@ final class BulkSessionGenerator {
   }
 
   private boolean shouldContinue() {
-    return started.get() < count && Wait.since(startNanos).compareTo(limit) < 0;
+    return started.get() < count && Wait.elapsedSince(startNanos).compareTo(limit) < 0;
   }
 }

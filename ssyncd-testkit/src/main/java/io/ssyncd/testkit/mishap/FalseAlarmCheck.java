@@ -30,7 +30,9 @@ final class FalseAlarmCheck {
     int sessions = Math.toIntExact(rate * duration.toSeconds());
     FutureTask<BulkSessionGenerator.Result> load =
         new FutureTask<>(
-            () -> BulkSessionGenerator.create(testbed.clientHost(), sessions, rate, duration));
+            () ->
+                BulkSessionGenerator.generateSessions(
+                    testbed.clientHost(), sessions, rate, duration));
     new Thread(load, "bulk-sessions").start();
     int polls = 0;
     int alarms = 0;
@@ -51,14 +53,14 @@ final class FalseAlarmCheck {
               Integer::sum);
           System.out.println(
               "After "
-                  + Wait.formatSeconds(Wait.since(round.startNanos()))
+                  + Wait.formatSeconds(Wait.elapsedSince(round.startNanos()))
                   + ", "
                   + status.describe());
         }
       }
       Thread.sleep(POLL_MILLIS);
     }
-    BulkSessionGenerator.Result result = result(load);
+    BulkSessionGenerator.Result result = awaitLoadResult(load);
     round.addNote(
         "%d new sessions with a TTL of %d s, %d failed requests, at most %d sessions at once"
             .formatted(
@@ -79,8 +81,8 @@ final class FalseAlarmCheck {
     }
   }
 
-  private static BulkSessionGenerator.Result result(Future<BulkSessionGenerator.Result> load)
-      throws IOException, InterruptedException {
+  private static BulkSessionGenerator.Result awaitLoadResult(
+      Future<BulkSessionGenerator.Result> load) throws IOException, InterruptedException {
     try {
       return load.get();
     } catch (ExecutionException e) {

@@ -43,7 +43,7 @@ final class HandoverCheck {
 
   void run(Random random, MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
-    List<Balancer> roles = testbed.leaderFirst();
+    List<Balancer> roles = testbed.leaderThenStandbys();
     Balancer leader = roles.get(0);
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
@@ -59,20 +59,20 @@ final class HandoverCheck {
     handover.undo(leader);
     // Wait for the former leader's JVM to start, so that its startup does not count as recovery
     // time. The recovery check below reports a daemon that never responds.
-    boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.of(leader).error() == null);
+    boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.fetchFrom(leader).error() == null);
     Optional<Duration> recovery =
-        new RecoveryOperator(testbed).await(MishapCheck.RECOVERY_LIMIT, round);
-    TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.since(servingAt)).toNanos());
+        new RecoveryOperator(testbed).awaitRecovery(MishapCheck.RECOVERY_LIMIT, round);
+    TimeUnit.NANOSECONDS.sleep(MARGIN.minus(Wait.elapsedSince(servingAt)).toNanos());
     traffic.stopNewClients();
     traffic
-        .requestAll()
+        .sendRequestFromEachClient()
         .ifPresent(failure -> round.fail("Clients were not served (" + failure + ")."));
 
-    Duration interruption = traffic.interruptions().longest();
+    Duration interruption = traffic.interruptions().longestInterruption();
     longestInterruption = Collections.max(List.of(longestInterruption, interruption));
     round.addNote("interruption " + Wait.formatSeconds(interruption));
     checkRecoveryTime(recovery.orElse(MishapCheck.RECOVERY_LIMIT), round);
-    checkVipPath(leader, testbed.vip().holdersSince(round.startNanos()), round);
+    checkVipMoves(leader, testbed.vip().holdersSince(round.startNanos()), round);
     checkClients(testbed, round);
   }
 
@@ -83,7 +83,7 @@ final class HandoverCheck {
     }
   }
 
-  private void checkVipPath(Balancer leader, List<Balancer> holders, Round round) {
+  private void checkVipMoves(Balancer leader, List<Balancer> holders, Round round) {
     String path = leader + holders.stream().map(each -> ">" + each).collect(Collectors.joining());
     vipPaths.add(path);
     round.addNote("VIP " + path);
@@ -100,18 +100,18 @@ final class HandoverCheck {
         traffic.findBackendChanges(move -> !move.regular()).stream()
             .collect(
                 Collectors.partitioningBy(
-                    move -> testbed.vip().movedNear(move.assignedAt(), NEAR_VIP_MOVE)));
+                    move -> testbed.vip().hasMovedAround(move.assignedAt(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();
-    newClients += traffic.servedNewClients();
+    newClients += traffic.countServedNewClients();
     newMovedNearVipMove += excused.size();
     newMovedOtherwise += others.size();
     round.addNote(
         "moved: %s established; of %d new clients %s near a VIP move and %s others"
             .formatted(
                 MishapClientTraffic.describe(established),
-                traffic.servedNewClients(),
+                traffic.countServedNewClients(),
                 MishapClientTraffic.describe(excused),
                 MishapClientTraffic.describe(others)));
     if (!established.isEmpty()) {

@@ -24,7 +24,7 @@ final class HttpMessages {
         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII), BUFFER_CHARS);
   }
 
-  static byte[] request(String path, String cookie, boolean keepAlive) {
+  static byte[] buildRequest(String path, String cookie, boolean keepAlive) {
     String version = keepAlive ? "HTTP/1.1" : "HTTP/1.0";
     return ("GET "
             + path
@@ -41,7 +41,7 @@ final class HttpMessages {
   /**
    * Returns a 200 response with the given one-line body, or a 503 response if the body is absent.
    */
-  static byte[] response(String version, Optional<String> body) {
+  static byte[] buildResponse(String version, Optional<String> body) {
     String status = body.isPresent() ? " 200 OK" : " 503 Service Unavailable";
     String line = body.orElse("") + "\n";
     return (version + status + "\r\nContent-Length: " + line.length() + "\r\n\r\n" + line)

@@ -71,7 +71,7 @@ final class HttpResponder implements Closeable {
                 .map(pair -> pair.substring(pair.indexOf('=') + 1))
                 .orElse(null);
         Optional<String> body = handler.respond(request[1], cookie, connection.getLocalAddress());
-        connection.getOutputStream().write(HttpMessages.response(request[2], body));
+        connection.getOutputStream().write(HttpMessages.buildResponse(request[2], body));
       }
     } catch (IOException clientGone) {
       // Ignore the error, because clients normally close idle connections and abandon slow

@@ -33,13 +33,13 @@ record Mishap(String name, boolean lasting, Action apply, Action undo) {
       return balancer.pound();
     }
 
-    void shell(String script) throws IOException, InterruptedException {
-      balancer.shell(script);
+    void runShell(String script) throws IOException, InterruptedException {
+      balancer.runShell(script);
     }
 
     /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
-    void runCommand(String verb, String argument) {
-      daemon().runCommand(verb, argument).ifPresent(notes);
+    void runCommand(String commandName, String argument) {
+      daemon().runCommand(commandName, argument).ifPresent(notes);
     }
   }
 

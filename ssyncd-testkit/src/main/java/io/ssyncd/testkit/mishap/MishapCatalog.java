@@ -52,7 +52,7 @@ final class MishapCatalog {
     Mishap.Action loadIptables = target -> target.balancer().loadIptablesRules();
     String flushIptables = "iptables-legacy -w -t nat -F";
     return List.of(
-        persistent("nft-ruleset-flushed", target -> target.shell("nft flush ruleset"), loadNft),
+        persistent("nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // Flushing a table deletes its rules and keeps its maps.
         persistent("nft-rules-deleted", target -> flushNft(target, "table inet shop"), loadNft),
         selfHealing("nft-map-flushed", target -> flushNft(target, "map inet shop clients4")),
@@ -66,29 +66,29 @@ final class MishapCatalog {
         selfHealing(
             "nft-restarted",
             target -> {
-              target.shell("nft flush ruleset");
+              target.runShell("nft flush ruleset");
               loadNft.run(target);
             }),
-        persistent("iptables-flushed", target -> target.shell(flushIptables), loadIptables),
+        persistent("iptables-flushed", target -> target.runShell(flushIptables), loadIptables),
         persistent(
             "iptables-prerouting-flushed",
-            target -> target.shell(flushIptables + " PREROUTING"),
+            target -> target.runShell(flushIptables + " PREROUTING"),
             loadIptables),
         persistent(
             "iptables-postrouting-flushed",
-            target -> target.shell(flushIptables + " POSTROUTING"),
+            target -> target.runShell(flushIptables + " POSTROUTING"),
             loadIptables),
         selfHealing("iptables-reloaded", loadIptables),
         selfHealing(
             "iptables-restarted",
             target -> {
-              target.shell(flushIptables);
+              target.runShell(flushIptables);
               loadIptables.run(target);
             }),
         selfHealing(
             "recent-table-flushed",
             target ->
-                target.shell(
+                target.runShell(
                     "table=/proc/net/xt_recent/%s; [ ! -e $table ] || echo / >$table"
                         .formatted(MishapFarms.RECENT_TABLES.get(0)))),
         persistent(
@@ -99,7 +99,7 @@ final class MishapCatalog {
 
   private static void flushNft(Mishap.Target target, String object)
       throws IOException, InterruptedException {
-    target.shell("if nft list tables | grep -q shop; then nft flush " + object + "; fi");
+    target.runShell("if nft list tables | grep -q shop; then nft flush " + object + "; fi");
   }
 
   private static List<Mishap> poundMishaps() {
@@ -258,11 +258,11 @@ final class MishapCatalog {
 
   private static void addDropRule(Mishap.Target target, String match)
       throws IOException, InterruptedException {
-    target.shell("iptables-legacy -w -A " + match + " -j DROP");
+    target.runShell("iptables-legacy -w -A " + match + " -j DROP");
   }
 
   private static void openFirewall(Mishap.Target target) throws IOException, InterruptedException {
-    target.shell("iptables-legacy -w -F");
+    target.runShell("iptables-legacy -w -F");
   }
 
   private static List<Mishap> hostMishaps() {
@@ -297,7 +297,7 @@ final class MishapCatalog {
             "session-burst",
             target -> {
               BulkSessionGenerator.Result burst =
-                  BulkSessionGenerator.create(
+                  BulkSessionGenerator.generateSessions(
                       target.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
               target.notes().accept("burst of " + burst.created() + " sessions");
             }),

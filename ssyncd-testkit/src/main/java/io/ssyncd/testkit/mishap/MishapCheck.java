@@ -50,7 +50,7 @@ final class MishapCheck {
 
   void run(Scenario scenario, MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
-    List<Balancer> roles = testbed.leaderFirst();
+    List<Balancer> roles = testbed.leaderThenStandbys();
     round.addNote("leader " + roles.get(0));
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
@@ -88,12 +88,15 @@ final class MishapCheck {
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::isHealthy);
-    Wait.Condition over =
-        () -> !scenario.lasting() && anyHealthy.holds() && testbed.traffic().requestAll().isEmpty();
+    Wait.Condition recovered =
+        () ->
+            !scenario.hasPersistentFault()
+                && anyHealthy.holds()
+                && testbed.traffic().sendRequestFromEachClient().isEmpty();
     // Give a transient fault time to clear. Otherwise a slow host would still be unhealthy, and the
     // failover check would be skipped.
-    if (scenario.lasting() || !Wait.until(SELF_HEALING_LIMIT, over)) {
-      boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || over.holds());
+    if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
+      boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }
   }
 
@@ -113,7 +116,7 @@ final class MishapCheck {
     Optional<Status> healthy = firstHealthy(responses);
     Optional<Balancer> killed = Optional.empty();
     if (healthy.isPresent()) {
-      Optional<String> failure = testbed.traffic().requestAll();
+      Optional<String> failure = testbed.traffic().sendRequestFromEachClient();
       if (failure.isPresent()) {
         round.fail(
             "%s exited 0, but clients were not served (%s)."
@@ -165,9 +168,9 @@ final class MishapCheck {
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
                 testbed.statuses().stream().anyMatch(Status::isServing)
-                    && traffic.requestAll().isEmpty());
-    Optional<String> failure = tookOver ? Optional.empty() : traffic.requestAll();
-    Duration interruption = traffic.interruptions().longest();
+                    && traffic.sendRequestFromEachClient().isEmpty());
+    Optional<String> failure = tookOver ? Optional.empty() : traffic.sendRequestFromEachClient();
+    Duration interruption = traffic.interruptions().longestInterruption();
     long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
@@ -200,7 +203,8 @@ final class MishapCheck {
   private void checkRecovery(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     Optional<Duration> time =
-        new RecoveryOperator(testbed).await(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
+        new RecoveryOperator(testbed)
+            .awaitRecovery(ciMode ? CONDITION_LIMIT : RECOVERY_LIMIT, round);
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }
 

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * Simulates clients that reach the Pound, nftables and xt_recent farms through the VIP, with one
  * connection for each request. "Regular" clients are long-lived and send requests continuously.
  * "New" clients send one request when they are created, and further requests only in {@link
- * #requestAll}. Times are readings of {@link System#nanoTime}.
+ * #sendRequestFromEachClient}. Times are readings of {@link System#nanoTime}.
  *
  * <p>A thread inherits the network namespace of its creator, so only threads inside the clients'
  * namespace may submit work to the thread pool.
@@ -172,7 +172,7 @@ final class MishapClientTraffic implements AutoCloseable {
    * Returns how many of the clients created by {@link #startNewClients} have received a response
    * from a backend.
    */
-  long servedNewClients() {
+  long countServedNewClients() {
     return newClients.stream().filter(client -> client.backend != null).count();
   }
 
@@ -180,7 +180,7 @@ final class MishapClientTraffic implements AutoCloseable {
    * Discards the clients created by {@link #startNewClients} and all recorded backend changes.
    * Returns the addresses of the discarded clients.
    */
-  Set<String> dismissNewClients() {
+  Set<String> discardNewClients() {
     stopNewClients();
     Set<String> dismissed =
         newClients.stream().map(each -> each.address).collect(Collectors.toSet());
@@ -195,7 +195,7 @@ final class MishapClientTraffic implements AutoCloseable {
    *
    * @return the first failure message; empty if all clients were served
    */
-  Optional<String> requestAll() throws IOException, InterruptedException {
+  Optional<String> sendRequestFromEachClient() throws IOException, InterruptedException {
     List<Client> clients = new ArrayList<>(regularClients);
     newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
     Queue<Client> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
@@ -243,8 +243,8 @@ final class MishapClientTraffic implements AutoCloseable {
           new InetSocketAddress(MishapFarms.VIP, client.kind.port()), CONNECT_TIMEOUT_MILLIS);
       socket
           .getOutputStream()
-          .write(HttpMessages.request(MishapFarms.TRACKED_PATH, client.address, false));
-      record(client, HttpMessages.readBody(HttpMessages.reader(socket)));
+          .write(HttpMessages.buildRequest(MishapFarms.TRACKED_PATH, client.address, false));
+      recordResponse(client, HttpMessages.readBody(HttpMessages.reader(socket)));
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(client.kind + ": " + e.getMessage());
@@ -253,7 +253,7 @@ final class MishapClientTraffic implements AutoCloseable {
     }
   }
 
-  private void record(Client client, String backend) {
+  private void recordResponse(Client client, String backend) {
     long now = System.nanoTime();
     interruptions.recordResponse(client.kind);
     if (!backend.equals(client.backend)) {
@@ -272,7 +272,7 @@ final class MishapClientTraffic implements AutoCloseable {
 
   /**
    * Returns each client's first backend change that matches the filter, since the last {@link
-   * #dismissNewClients}.
+   * #discardNewClients}.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -119,13 +119,13 @@ public final class MishapDrill {
 
   private static Plan planMishapRounds(Options options) {
     List<Scenario> scenarios = options.scenarios();
-    boolean byConditions = options.mode() == Options.Mode.CI;
-    MishapCheck check = new MishapCheck(byConditions);
+    boolean ciMode = options.mode() == Options.Mode.CI;
+    MishapCheck check = new MishapCheck(ciMode);
     return rounds -> {
       for (Scenario scenario : scenarios) {
         rounds.run(
             scenario.toString(),
-            "%s--seed %d --only %s".formatted(byConditions ? "ci " : "", options.seed(), scenario),
+            "%s--seed %d --only %s".formatted(ciMode ? "ci " : "", options.seed(), scenario),
             (testbed, round) -> check.run(scenario, testbed, round));
       }
       System.out.println(check.summary());

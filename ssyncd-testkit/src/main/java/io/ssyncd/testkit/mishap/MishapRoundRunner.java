@@ -14,7 +14,7 @@ final class MishapRoundRunner implements AutoCloseable {
    * The steps of one test round. A round starts with a healthy cluster and should leave the cluster
    * healthy.
    */
-  interface Body {
+  interface RoundAction {
     void run(MishapTestbed testbed, Round round) throws IOException, InterruptedException;
   }
 
@@ -37,13 +37,13 @@ final class MishapRoundRunner implements AutoCloseable {
    * @param replay the command-line arguments that repeat this round
    * @throws IOException if two new clusters in a row do not become healthy
    */
-  void run(String title, String replay, Body body) throws IOException, InterruptedException {
+  void run(String title, String replay, RoundAction body) throws IOException, InterruptedException {
     MishapTestbed testbed = ensureHealthyTestbed();
     Round round = new Round("round " + ++count + " " + title);
     try {
       body.run(testbed, round);
       if (!round.needsRebuild()) {
-        testbed.dismissNewClients();
+        testbed.discardNewClients();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       round.recordStatuses("after the error", testbed.statuses());
@@ -75,7 +75,7 @@ final class MishapRoundRunner implements AutoCloseable {
       current = testbed;
       try {
         testbed.start();
-        testbed.dismissNewClients();
+        testbed.discardNewClients();
       } catch (IOException e) {
         if (attempt == START_ATTEMPTS) {
           throw e;

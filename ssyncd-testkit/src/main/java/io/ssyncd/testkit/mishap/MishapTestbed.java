@@ -65,7 +65,7 @@ final class MishapTestbed implements AutoCloseable {
     BalancerNetwork network = BalancerNetwork.of(BALANCERS + 2);
     resources.push(network);
     clientHost = network.namespaces().get(BALANCERS);
-    connect(network);
+    configureRoutesAndAddresses(network);
     resources.push(
         network
             .namespaces()
@@ -98,7 +98,8 @@ final class MishapTestbed implements AutoCloseable {
     }
   }
 
-  private static void connect(BalancerNetwork network) throws IOException, InterruptedException {
+  private static void configureRoutesAndAddresses(BalancerNetwork network)
+      throws IOException, InterruptedException {
     List<NetworkNamespace> hosts = network.namespaces();
     String clientRouter = network.hosts().get(BALANCERS).address();
     for (NetworkNamespace balancer : hosts.subList(0, BALANCERS)) {
@@ -129,13 +130,16 @@ final class MishapTestbed implements AutoCloseable {
               List<Status> statuses = statuses();
               return statuses.stream().allMatch(Status::isHealthy)
                   && statuses.stream().anyMatch(Status::isServing)
-                  && traffic.requestAll().isEmpty();
+                  && traffic.sendRequestFromEachClient().isEmpty();
             });
     traffic.start();
-    if (!serving || new RecoveryOperator(this).await(START_LIMIT).isEmpty()) {
+    if (!serving || new RecoveryOperator(this).awaitRecovery(START_LIMIT).isEmpty()) {
       throw new IOException(
           "The new cluster did not become healthy. Clients: %s. Its logs are in %s.\n%s"
-              .formatted(traffic.requestAll().orElse("served"), directory, describe(statuses())));
+              .formatted(
+                  traffic.sendRequestFromEachClient().orElse("served"),
+                  directory,
+                  describe(statuses())));
     }
   }
 
@@ -172,7 +176,7 @@ final class MishapTestbed implements AutoCloseable {
    */
   List<CompletableFuture<Status>> requestStatuses() {
     return balancers.stream()
-        .map(balancer -> CompletableFuture.supplyAsync(() -> Status.of(balancer), polls))
+        .map(balancer -> CompletableFuture.supplyAsync(() -> Status.fetchFrom(balancer), polls))
         .toList();
   }
 
@@ -186,7 +190,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Returns the leader, followed by the standbys in descending order of VRRP priority. */
-  List<Balancer> leaderFirst() throws IOException {
+  List<Balancer> leaderThenStandbys() throws IOException {
     Balancer leader =
         statuses().stream()
             .flatMap(status -> leader(status).stream())
@@ -204,8 +208,8 @@ final class MishapTestbed implements AutoCloseable {
    * table holds only 100 entries by default, so those entries would otherwise evict the long-lived
    * clients.
    */
-  void dismissNewClients() throws IOException, InterruptedException {
-    Set<String> addresses = traffic.dismissNewClients();
+  void discardNewClients() throws IOException, InterruptedException {
+    Set<String> addresses = traffic.discardNewClients();
     for (Balancer balancer : balancers) {
       Void unused =
           balancer

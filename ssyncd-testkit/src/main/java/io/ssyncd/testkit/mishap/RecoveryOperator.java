@@ -21,16 +21,16 @@ final class RecoveryOperator {
    * How long all members must stay healthy to count as recovered. A status read right after a fault
    * was undone can be stale.
    */
-  private static final Duration STABLE = Duration.ofSeconds(1);
+  private static final Duration MIN_HEALTHY_DURATION = Duration.ofSeconds(1);
 
   /**
    * How long a status warning must persist before the simulated operator applies, or repeats, the
    * fix that the warning recommends.
    */
-  private static final Duration REACTION = Duration.ofSeconds(3);
+  private static final Duration REMEDY_DELAY = Duration.ofSeconds(3);
 
   /** If recovery takes longer than this, the report includes the full text of the last warnings. */
-  private static final Duration SLOW = Duration.ofSeconds(10);
+  private static final Duration SLOW_RECOVERY_THRESHOLD = Duration.ofSeconds(10);
 
   private interface Remedy {
     void apply(Balancer balancer) throws IOException, InterruptedException;
@@ -63,9 +63,10 @@ final class RecoveryOperator {
    * Waits until every member is healthy and clients are served. Returns the elapsed time, or empty
    * on timeout.
    */
-  Optional<Duration> await(Duration limit) throws IOException, InterruptedException {
+  Optional<Duration> awaitRecovery(Duration limit) throws IOException, InterruptedException {
     long start = System.nanoTime();
-    boolean recovered = Wait.until(limit.plus(STABLE), this::poll);
+    boolean recovered =
+        Wait.until(limit.plus(MIN_HEALTHY_DURATION), this::applyRemediesAndCheckRecovered);
     return Optional.ofNullable(recovered ? healthySince : null)
         .map(since -> Duration.ofNanos(since - start));
   }
@@ -74,8 +75,9 @@ final class RecoveryOperator {
    * Waits until every member is healthy and clients are served, and records the outcome in the test
    * round. Returns the elapsed time, or empty on timeout.
    */
-  Optional<Duration> await(Duration limit, Round round) throws IOException, InterruptedException {
-    Optional<Duration> time = await(limit);
+  Optional<Duration> awaitRecovery(Duration limit, Round round)
+      throws IOException, InterruptedException {
+    Optional<Duration> time = awaitRecovery(limit);
     if (!actions.isEmpty()) {
       round.addNote("followed the advice for " + String.join(", ", actions));
     }
@@ -83,7 +85,9 @@ final class RecoveryOperator {
       round.addNote(
           "healthy after "
               + Wait.formatSeconds(time.get())
-              + (time.get().compareTo(SLOW) > 0 ? ", last warnings " + lastWarnings : ""));
+              + (time.get().compareTo(SLOW_RECOVERY_THRESHOLD) > 0
+                  ? ", last warnings " + lastWarnings
+                  : ""));
     } else {
       round.recordStatuses("at the end", testbed.statuses());
       round.failAndRequireRebuild(
@@ -91,12 +95,12 @@ final class RecoveryOperator {
               .formatted(
                   Wait.formatSeconds(limit),
                   lastWarnings.keySet(),
-                  testbed.traffic().requestAll().orElse("served")));
+                  testbed.traffic().sendRequestFromEachClient().orElse("served")));
     }
     return time;
   }
 
-  private boolean poll() throws IOException, InterruptedException {
+  private boolean applyRemediesAndCheckRecovered() throws IOException, InterruptedException {
     List<Status> statuses = testbed.statuses();
     if (!statuses.stream().allMatch(Status::isHealthy)) {
       healthySince = null;
@@ -111,10 +115,10 @@ final class RecoveryOperator {
     if (healthySince == null) {
       healthySince = System.nanoTime();
     }
-    if (Wait.since(healthySince).compareTo(STABLE) < 0) {
+    if (Wait.elapsedSince(healthySince).compareTo(MIN_HEALTHY_DURATION) < 0) {
       return false;
     }
-    if (testbed.traffic().requestAll().isPresent()) {
+    if (testbed.traffic().sendRequestFromEachClient().isPresent()) {
       healthySince = null;
       return false;
     }
@@ -132,8 +136,8 @@ final class RecoveryOperator {
       String warning = advice.getKey() + " on " + balancer;
       if (!codes.contains(advice.getKey())) {
         warnedSince.remove(warning);
-      } else if (Wait.since(warnedSince.computeIfAbsent(warning, key -> System.nanoTime()))
-              .compareTo(REACTION)
+      } else if (Wait.elapsedSince(warnedSince.computeIfAbsent(warning, key -> System.nanoTime()))
+              .compareTo(REMEDY_DELAY)
           > 0) {
         actions.add(warning);
         advice.getValue().apply(balancer);

@@ -73,7 +73,7 @@ final class Round {
         startTime,
         failed() ? "FAILED" : "passed",
         title,
-        Wait.formatSeconds(Wait.since(startNanos)),
+        Wait.formatSeconds(Wait.elapsedSince(startNanos)),
         String.join("; ", notes));
     if (failed()) {
       evidence.add("VIP: " + testbed.vip().describeSince(startNanos));

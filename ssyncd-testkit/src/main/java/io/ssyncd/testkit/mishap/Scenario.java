@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
  * pound-killed@standby1+reboot@leader}, can be passed to {@code --only} to repeat the round.
  */
 record Scenario(List<Step> steps) {
-  /** Roles at the start of the round, in the order of {@link MishapTestbed#leaderFirst}. */
+  /** Roles at the start of the round, in the order of {@link MishapTestbed#leaderThenStandbys}. */
   private static final List<String> ROLES = List.of("leader", "standby1", "standby2");
 
   private static final double SHARE_OF_PAIRS = 0.4;
@@ -19,7 +19,7 @@ record Scenario(List<Step> steps) {
   /**
    * One fault and the balancer on which it is injected.
    *
-   * @param role an index into {@link MishapTestbed#leaderFirst}
+   * @param role an index into {@link MishapTestbed#leaderThenStandbys}
    */
   record Step(Mishap mishap, int role) {
     @Override
@@ -79,7 +79,7 @@ record Scenario(List<Step> steps) {
     return random.nextBoolean() ? 0 : 1 + random.nextInt(2);
   }
 
-  boolean lasting() {
+  boolean hasPersistentFault() {
     return steps.stream().anyMatch(step -> step.mishap().lasting());
   }
 

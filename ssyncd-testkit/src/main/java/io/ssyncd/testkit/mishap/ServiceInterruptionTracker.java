@@ -27,7 +27,7 @@ final class ServiceInterruptionTracker {
    * Returns the longest service interruption since {@link #reset}, including one that has not
    * ended.
    */
-  synchronized Duration longest() {
+  synchronized Duration longestInterruption() {
     long now = System.nanoTime();
     return Duration.ofNanos(
         lastServed.values().stream().map(last -> now - last).reduce(longestNanos, Math::max));

@@ -109,7 +109,7 @@ final class SimulatedProxy implements Proxy {
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
-      PoundSimulator.Options usual = PoundSimulator.Options.DEFAULT;
+      PoundSimulator.Options defaults = PoundSimulator.Options.DEFAULT;
       // Give each simulator its own random seed. With equal seeds, two simulators could assign a
       // lost session its old backend and hide the loss.
       long seed = ProcessHandle.current().pid();
@@ -118,14 +118,15 @@ final class SimulatedProxy implements Proxy {
               farm,
               Objects.requireNonNull(config.getParent()),
               new PoundSimulator.Options(
-                  usual.sweepInterval(),
-                  usual.clock(),
+                  defaults.sweepInterval(),
+                  defaults.clock(),
                   seed,
                   Options.WriteCost.valueOf(args[1]) == Options.WriteCost.POUND));
       CompletableFuture<Void> unused = pound.crashFuture().thenAccept(Listener::haltAfterCrash);
       HttpResponder listener =
           new HttpResponder(
-              FarmKind.HTTP.port(), (path, cookie, local) -> backend(pound, path, cookie));
+              FarmKind.HTTP.port(),
+              (path, cookie, local) -> chooseBackendAddress(pound, path, cookie));
       System.out.println(READY);
       System.in.transferTo(OutputStream.nullOutputStream());
       listener.close();
@@ -137,7 +138,7 @@ final class SimulatedProxy implements Proxy {
       Runtime.getRuntime().halt(1);
     }
 
-    private static Optional<String> backend(
+    private static Optional<String> chooseBackendAddress(
         PoundSimulator pound, String path, @Nullable String cookie) {
       int service = MishapFarms.SERVICE_PATHS.indexOf(path);
       if (cookie == null || service < 0) {

@@ -21,7 +21,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
 
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
-  static Status of(Balancer balancer) {
+  static Status fetchFrom(Balancer balancer) {
     try {
       ControlCall.Reply reply =
           ControlCall.send(balancer.daemon().socket(), ControlCall.request("status"), TIMEOUT);

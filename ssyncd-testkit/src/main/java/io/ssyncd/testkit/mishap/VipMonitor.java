@@ -52,7 +52,7 @@ final class VipMonitor implements AutoCloseable {
    * Returns whether a balancer gained or lost the VIP within the margin before or after the given
    * {@link System#nanoTime}.
    */
-  boolean movedNear(long nanos, Duration margin) {
+  boolean hasMovedAround(long nanos, Duration margin) {
     return changes.stream()
         .anyMatch(change -> Math.abs(change.nanos() - nanos) <= margin.toNanos());
   }

@@ -23,7 +23,7 @@ final class Wait {
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     while (!condition.holds()) {
-      if (since(start).compareTo(limit) > 0) {
+      if (elapsedSince(start).compareTo(limit) > 0) {
         return false;
       }
       Thread.sleep(POLL_MILLIS);
@@ -32,7 +32,7 @@ final class Wait {
   }
 
   /** Returns the time that has elapsed since the given {@link System#nanoTime}. */
-  static Duration since(long nanos) {
+  static Duration elapsedSince(long nanos) {
     return Duration.ofNanos(System.nanoTime() - nanos);
   }
 

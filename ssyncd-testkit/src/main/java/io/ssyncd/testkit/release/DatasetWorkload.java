@@ -40,7 +40,7 @@ final class DatasetWorkload implements Workload {
     } else {
       testbed.awaitDatasetLive(leader);
     }
-    TreeEdits.apply(testbed.dataset(leader), round);
+    TreeEdits.apply(testbed.datasetDirectory(leader), round);
     // Wait for the next second, because retention keeps only the newest dataset snapshot of each
     // second.
     testbed
@@ -55,17 +55,17 @@ final class DatasetWorkload implements Workload {
             .asText();
     newestEpochSecond = Instant.now().getEpochSecond();
     assertThat(generations).as("generations before this change").doesNotContainKey(newest);
-    generations.put(newest, TreeListing.of(testbed.dataset(leader)));
+    generations.put(newest, TreeListing.of(testbed.datasetDirectory(leader)));
   }
 
   @Override
   public void verify(DaemonMember leader) {
     testbed.awaitDatasetCopies(leader, newest);
-    assertThat(TreeListing.of(testbed.dataset(leader)))
+    assertThat(TreeListing.of(testbed.datasetDirectory(leader)))
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TestbedRequests.dataset(member).path("generations").findValuesAsText("name"))
+      assertThat(TestbedRequests.datasetStatus(member).path("generations").findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
       // Only the newest dataset snapshot must exist, because a member that was down skips the
@@ -74,7 +74,7 @@ final class DatasetWorkload implements Workload {
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));
-      assertThat(TestbedRequests.dataset(member).path("aside"))
+      assertThat(TestbedRequests.datasetStatus(member).path("aside"))
           .as("data that %s has set aside", member.name())
           .isEmpty();
     }

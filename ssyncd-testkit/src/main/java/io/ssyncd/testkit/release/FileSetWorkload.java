@@ -33,8 +33,8 @@ final class FileSetWorkload implements Workload {
 
   @Override
   public void change(DaemonMember leader, int round) {
-    TreeEdits.apply(testbed.fileSet(leader), round);
-    SortedMap<String, String> tree = TreeListing.of(testbed.fileSet(leader));
+    TreeEdits.apply(testbed.fileSetDirectory(leader), round);
+    SortedMap<String, String> tree = TreeListing.of(testbed.fileSetDirectory(leader));
     publish(leader, request("files-write").put("note", "round " + round), tree);
   }
 
@@ -57,7 +57,7 @@ final class FileSetWorkload implements Workload {
   public void verify(DaemonMember leader) {
     testbed.awaitFileVersion(versions.lastKey());
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.of(testbed.fileSet(member)))
+      assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
           .as("file set on %s", member.name())
           .isEqualTo(versions.lastEntry().getValue());
       assertThat(TestbedRequests.fileVersions(member))

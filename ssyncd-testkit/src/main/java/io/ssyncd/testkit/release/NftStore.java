@@ -38,7 +38,7 @@ final class NftStore implements RecordStore {
    * no rule uses its maps.
    */
   NftStore(List<Host> hosts) {
-    hosts.forEach(host -> nft(host, RULES));
+    hosts.forEach(host -> runNft(host, RULES));
   }
 
   @Override
@@ -56,8 +56,8 @@ final class NftStore implements RecordStore {
 
   private static String add(DaemonMember member, String map, String key, int mark) {
     String data = "0x%x".formatted(mark);
-    nft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
-    return line(map, key, data);
+    runNft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
+    return formatElement(map, key, data);
   }
 
   @Override
@@ -65,29 +65,30 @@ final class NftStore implements RecordStore {
     Set<String> lines = new HashSet<>();
     for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
       ELEMENT
-          .matcher(nft(member.host(), "list map " + map))
+          .matcher(runNft(member.host(), "list map " + map))
           .results()
-          .forEach(element -> lines.add(line(map, element.group(1), element.group(2))));
+          .forEach(element -> lines.add(formatElement(map, element.group(1), element.group(2))));
     }
     return lines;
   }
 
   @Override
   public String formatRecord(JsonNode item) {
-    return line(item.path("scope").asText(), item.path("key").asText(), item.path("data").asText());
+    return formatElement(
+        item.path("scope").asText(), item.path("key").asText(), item.path("data").asText());
   }
 
   /**
    * Formats a map element as text. The key's address and the packet mark are normalised, because
    * nft and ssyncd format them differently.
    */
-  private static String line(String map, String key, String mark) {
+  private static String formatElement(String map, String key, String mark) {
     String[] fields = key.split(" \\. ", -1);
     fields[0] = RecordStore.canonicalAddress(fields[0]);
     return "%s %s : 0x%x".formatted(map, String.join(" . ", fields), Long.decode(mark));
   }
 
-  private static String nft(Host host, String commands) {
+  private static String runNft(Host host, String commands) {
     return ExternalCommand.run(
             host.command(ExternalCommand.find("nft").orElseThrow().toString(), commands))
         .assertSuccess()

@@ -29,7 +29,7 @@ final class PoundStore implements RecordStore {
       String key = "round" + round + "-" + i;
       int service = i % 2;
       String backend = member.pound(ReleaseTestbed.FARM).command("request " + service + " " + key);
-      added.add(line(0, service, Integer.parseInt(backend), key));
+      added.add(formatSession(0, service, Integer.parseInt(backend), key));
     }
     return added;
   }
@@ -43,14 +43,14 @@ final class PoundStore implements RecordStore {
 
   @Override
   public String formatRecord(JsonNode item) {
-    return line(
+    return formatSession(
         item.path("listener").asInt(),
         item.path("service").asInt(),
         item.path("backend").asInt(),
         item.path("key").asText());
   }
 
-  private static String line(int listener, int service, int backend, String key) {
+  private static String formatSession(int listener, int service, int backend, String key) {
     String hex = HexFormat.of().formatHex(key.getBytes(StandardCharsets.ISO_8859_1));
     return listener + " " + service + " " + backend + " " + hex;
   }

@@ -59,7 +59,7 @@ final class RecentStore implements RecordStore {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return line(table, address);
+    return formatEntry(table, address);
   }
 
   @Override
@@ -69,7 +69,7 @@ final class RecentStore implements RecordStore {
       for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
         for (String row :
             Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table))) {
-          lines.add(line(table, row.substring("src=".length(), row.indexOf(' '))));
+          lines.add(formatEntry(table, row.substring("src=".length(), row.indexOf(' '))));
         }
       }
     } catch (IOException e) {
@@ -80,10 +80,10 @@ final class RecentStore implements RecordStore {
 
   @Override
   public String formatRecord(JsonNode item) {
-    return line(item.path("scope").asText(), item.path("address").asText());
+    return formatEntry(item.path("scope").asText(), item.path("address").asText());
   }
 
-  private static String line(String table, String address) {
+  private static String formatEntry(String table, String address) {
     return table + " " + RecordStore.canonicalAddress(address);
   }
 }

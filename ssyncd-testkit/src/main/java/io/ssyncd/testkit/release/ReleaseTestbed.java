@@ -72,9 +72,9 @@ public final class ReleaseTestbed implements AutoCloseable {
   public static ReleaseTestbed load(Path directory, Path saved, String... settings)
       throws IOException, InterruptedException {
     for (String member : MEMBERS) {
-      Path own = Files.createDirectories(directory.resolve(member));
-      Files.move(saved.resolve(member), own.resolve("data"));
-      Files.move(saved.resolve(member + ".files"), own.resolve(FILE_SET));
+      Path memberDirectory = Files.createDirectories(directory.resolve(member));
+      Files.move(saved.resolve(member), memberDirectory.resolve("data"));
+      Files.move(saved.resolve(member + ".files"), memberDirectory.resolve(FILE_SET));
     }
     return create(
         directory,
@@ -196,7 +196,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   void saveTo(Path target) throws IOException {
     for (DaemonMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
-      Files.move(fileSet(member), target.resolve(member.name() + ".files"));
+      Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
       disk(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
     }
   }
@@ -226,7 +226,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /** Returns the directory in which the member keeps the replicated file set. */
-  public Path fileSet(DaemonMember member) {
+  public Path fileSetDirectory(DaemonMember member) {
     return member.directory().resolve(FILE_SET);
   }
 
@@ -256,7 +256,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns the path through which this process can access the member's writable copy of the
    * dataset. Only the leader has that copy.
    */
-  public Path dataset(DaemonMember member) {
+  public Path datasetDirectory(DaemonMember member) {
     return disk(member).pathFromOutside(disk(member).mountPoint().resolve(DATASET));
   }
 
@@ -272,7 +272,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         .awaitThat(
             "the dataset is live on " + member.name(),
             () -> {
-              JsonNode status = TestbedRequests.dataset(member);
+              JsonNode status = TestbedRequests.datasetStatus(member);
               return status.path("serving").asBoolean()
                   && status.path("live").asText().equals(member.name());
             });
@@ -289,7 +289,7 @@ public final class ReleaseTestbed implements AutoCloseable {
           .awaitThat(
               member.name() + " reports generation " + generation + " on all followers",
               () -> {
-                JsonNode copies = TestbedRequests.dataset(member).path("copies");
+                JsonNode copies = TestbedRequests.datasetStatus(member).path("copies");
                 return copies.findValuesAsText("holds").equals(List.of(generation, generation))
                     && copies.findValuesAsText("state").equals(List.of("same", "same"));
               });

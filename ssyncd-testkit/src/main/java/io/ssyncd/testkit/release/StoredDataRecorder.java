@@ -80,8 +80,8 @@ public final class StoredDataRecorder {
   private JsonNode run(Path savedTable) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
-    changeAll("lb1");
-    DaemonMember leader = changeAll("lb2");
+    runWorkloadsWithLeader("lb1");
+    DaemonMember leader = runWorkloadsWithLeader("lb2");
 
     addEntryToPurge(leader);
     expected.set("savedRecords", records(leader));
@@ -89,13 +89,13 @@ public final class StoredDataRecorder {
     // A purge makes every member take a Raft snapshot and drop the log before it.
     leader.runCtl("purge", "--address", PURGED_ADDRESS, "--yes").assertSuccess();
 
-    changeAll("lb3");
-    leader = changeAll("lb1");
+    runWorkloadsWithLeader("lb3");
+    leader = runWorkloadsWithLeader("lb1");
 
     expected.set("records", records(leader));
     expected.set("fileVersions", TestbedRequests.fileVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.versions()));
-    expected.set("generations", TestbedRequests.dataset(leader).path("generations"));
+    expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.generations()));
     // The digest command commits a log entry and waits for all members, so that every member's log
     // holds the recorded state.
@@ -109,7 +109,7 @@ public final class StoredDataRecorder {
     return expected;
   }
 
-  private DaemonMember changeAll(String leaderName) {
+  private DaemonMember runWorkloadsWithLeader(String leaderName) {
     DaemonMember leader = cluster.member(leaderName);
     testbed.transferLeadershipTo(leader);
     round++;

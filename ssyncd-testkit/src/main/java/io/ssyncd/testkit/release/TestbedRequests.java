@@ -58,7 +58,7 @@ public final class TestbedRequests {
   }
 
   /** Returns the status of the testbed's dataset, including the list of its snapshots. */
-  public static JsonNode dataset(DaemonMember member) {
+  public static JsonNode datasetStatus(DaemonMember member) {
     return send(member, request("data-status").put("set", ReleaseTestbed.DATASET))
         .result()
         .path("sets")

@@ -212,7 +212,8 @@ public final class UpgradeDrill implements AutoCloseable {
     }
     verify(
         leader,
-        "%s; %s leads; %d client sessions".formatted(releases(), leader.name(), sessions.count()));
+        "%s; %s leads; %d client sessions"
+            .formatted(describeInstalledReleases(), leader.name(), sessions.count()));
   }
 
   private void changeRecordsAndDataset(DaemonMember leader) {
@@ -252,7 +253,7 @@ public final class UpgradeDrill implements AutoCloseable {
         step, workloads.stream().map(Workload::summary).collect(joining(", ")));
   }
 
-  private String releases() {
+  private String describeInstalledReleases() {
     return cluster.members().stream()
         .map(member -> member.name() + (old.equals(installed.get(member)) ? " old" : " new"))
         .collect(joining(", "));

@@ -37,11 +37,11 @@ public final class TestSummary {
 
   /** Prints the summary of the checkout in the current directory. */
   public static void main(String[] args) throws IOException {
-    System.out.print(of(Path.of(".")));
+    System.out.print(summarizeReports(Path.of(".")));
   }
 
   /** Returns the summary of the reports of all modules directly below {@code checkout}. */
-  static String of(Path checkout) throws IOException {
+  static String summarizeReports(Path checkout) throws IOException {
     TestSummary summary = new TestSummary();
     for (Path module : list(checkout)) {
       for (Path report : list(module.resolve("target/surefire-reports"))) {
@@ -132,7 +132,7 @@ public final class TestSummary {
       return "\nNo tests ran.\n";
     }
     StringBuilder out = new StringBuilder();
-    section(
+    appendSection(
         out,
         "Slowest test classes",
         classes.stream()
@@ -140,9 +140,10 @@ public final class TestSummary {
             .limit(SLOWEST_CLASSES)
             .map(c -> String.format(Locale.ROOT, "%7.1f s  %-14s  %s", c.seconds, c.module, c.name))
             .toList());
-    section(out, "Unreadable reports, so the totals are incomplete", unreadable);
-    section(out, "Failed tests", failed);
-    section(out, "Flaky tests, which passed only on their retry. Find the cause of each", flaky);
+    appendSection(out, "Unreadable reports, so the totals are incomplete", unreadable);
+    appendSection(out, "Failed tests", failed);
+    appendSection(
+        out, "Flaky tests, which passed only on their retry. Find the cause of each", flaky);
     out.append(
         String.format(
             Locale.ROOT,
@@ -154,7 +155,7 @@ public final class TestSummary {
     return out.toString();
   }
 
-  private static void section(StringBuilder out, String title, List<String> lines) {
+  private static void appendSection(StringBuilder out, String title, List<String> lines) {
     if (!lines.isEmpty()) {
       out.append('\n').append(title).append(":\n");
       lines.forEach(line -> out.append("  ").append(line).append('\n'));

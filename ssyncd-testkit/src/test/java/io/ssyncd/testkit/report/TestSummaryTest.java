@@ -18,7 +18,7 @@ class TestSummaryTest {
       report(i % 2 == 0 ? "even" : "odd", "Class" + i, i, "<testcase name='t' time='0.1'/>");
     }
 
-    String summary = TestSummary.of(checkout);
+    String summary = TestSummary.summarizeReports(checkout);
 
     List<String> slowest = summary.lines().filter(line -> line.contains(" s  ")).toList();
     assertThat(slowest).hasSize(20);
@@ -46,7 +46,7 @@ class TestSummaryTest {
         </testcase>
         """);
 
-    assertThat(TestSummary.of(checkout))
+    assertThat(TestSummary.summarizeReports(checkout))
         .isEqualTo(
             """
 
@@ -70,7 +70,7 @@ class TestSummaryTest {
     Path truncated = report("raft", "Truncated", 1, "");
     Files.writeString(truncated, "<testsuite name='Trunc");
 
-    assertThat(TestSummary.of(checkout))
+    assertThat(TestSummary.summarizeReports(checkout))
         .contains("Unreadable reports", truncated.toString(), "Complete", "Tests: 1,");
   }
 
@@ -78,7 +78,7 @@ class TestSummaryTest {
   void reportsThatNoTestsRanAfterAFailedBuild() throws IOException {
     Files.createDirectories(checkout.resolve("raft/target"));
 
-    assertThat(TestSummary.of(checkout)).isEqualTo("\nNo tests ran.\n");
+    assertThat(TestSummary.summarizeReports(checkout)).isEqualTo("\nNo tests ran.\n");
   }
 
   private Path report(String module, String name, int seconds, String cases) throws IOException {

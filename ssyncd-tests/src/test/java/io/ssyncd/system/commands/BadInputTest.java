@@ -101,7 +101,7 @@ class BadInputTest {
   @Test
   void reconnectsAfterTruncatedFrame() throws IOException {
     byte[] frame = add("odd", "client".getBytes(StandardCharsets.US_ASCII), "10.1.1.1");
-    try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
+    try (FakePound pound = FakePound.listenOn(leader.poundSocket("odd"))) {
       pound.sendOnConnectThenClose(java.util.Arrays.copyOf(frame, frame.length - 9));
       cluster.awaitThat("the daemon came back three times", () -> pound.connections() >= 3);
     }
@@ -114,7 +114,7 @@ class BadInputTest {
   @Test
   void doesNotLogEveryRetryAgainstABrokenPound() throws IOException {
     long before = linesAbout("http odd could not be written");
-    try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
+    try (FakePound pound = FakePound.listenOn(leader.poundSocket("odd"))) {
       pound.sendOnConnectThenClose(new byte[0]);
       cluster.awaitThat("it was tried many times", () -> pound.connections() >= 8);
     }
@@ -132,7 +132,7 @@ class BadInputTest {
   @Test
   void staysConnectedAfterMaximumSizeFrame() throws IOException {
     byte[] key = "k".repeat(255).getBytes(StandardCharsets.US_ASCII);
-    try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
+    try (FakePound pound = FakePound.listenOn(leader.poundSocket("odd"))) {
       pound.sendOnConnect(add("odd", key, "1".repeat(255)));
       cluster.awaitThat("the daemon connected", () -> pound.connections() >= 1);
       pound.sendToAll(add("odd", "x".getBytes(StandardCharsets.US_ASCII), "10.1.1.1"));
@@ -195,7 +195,7 @@ class BadInputTest {
 
   private static void assertCountedAsMalformed(byte[] bytes) throws IOException {
     long before = FarmStatusJson.of(leader, "odd").path("malformed").asLong();
-    try (FakePound pound = FakePound.at(leader.poundSocket("odd"))) {
+    try (FakePound pound = FakePound.listenOn(leader.poundSocket("odd"))) {
       pound.sendOnConnect(bytes);
       cluster.awaitThat("the daemon came back", () -> pound.connections() >= 2);
       cluster.awaitThat(

@@ -68,11 +68,11 @@ class ContractTest {
     assertThat(status.path("sessions").path("recent").isObject()).isTrue();
     assertThat(status.path("warnings").isArray()).isTrue();
     assertThat(status.path("warnings")).isEmpty();
-    sinks(status);
-    members(status);
+    assertSinkFields(status);
+    assertMemberFields(status);
   }
 
-  private static void sinks(JsonNode status) {
+  private static void assertSinkFields(JsonNode status) {
     assertThat(status.path("sinks")).hasSize(1);
     JsonNode sink = status.path("sinks").path(0);
     assertThat(sink.path("kind").asText()).isEqualTo("http");
@@ -87,7 +87,7 @@ class ContractTest {
     assertThat(sink.path("lastReport").path(0).path("applied").isIntegralNumber()).isTrue();
   }
 
-  private static void members(JsonNode status) {
+  private static void assertMemberFields(JsonNode status) {
     assertThat(status.path("members").findValuesAsText("name"))
         .containsExactly("lb1", "lb2", "lb3");
     for (JsonNode member : status.path("members")) {
@@ -184,8 +184,8 @@ class ContractTest {
     return report.path("scopes").path(0);
   }
 
-  private static JsonNode json(ExternalCommand.Result answer) throws IOException {
-    assertThat(answer.out()).endsWith("}\n").hasLineCount(1);
-    return JSON.readTree(answer.out());
+  private static JsonNode json(ExternalCommand.Result result) throws IOException {
+    assertThat(result.out()).endsWith("}\n").hasLineCount(1);
+    return JSON.readTree(result.out());
   }
 }

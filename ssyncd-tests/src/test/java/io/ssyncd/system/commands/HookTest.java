@@ -66,19 +66,21 @@ class HookTest {
       }
 
       leader.kill();
-      DaemonMember heir = cluster.awaitLeader();
-      cluster.awaitThat("its promotion is heard of", () -> hookEvents(heir).containsAll(PROMOTION));
-      assertThat(hookEvents(heir)).containsSubsequence(PROMOTION);
+      DaemonMember successor = cluster.awaitLeader();
+      cluster.awaitThat(
+          "its promotion is heard of", () -> hookEvents(successor).containsAll(PROMOTION));
+      assertThat(hookEvents(successor)).containsSubsequence(PROMOTION);
 
       DaemonMember other = cluster.followers().get(0);
       other.kill();
-      cluster.awaitThat("the loss is heard of", () -> hookEvents(heir).contains("quorum-lost"));
+      cluster.awaitThat(
+          "the loss is heard of", () -> hookEvents(successor).contains("quorum-lost"));
       leader.start();
       cluster.awaitThat(
           "its end is heard of",
           () ->
-              hookEvents(heir).lastIndexOf("quorum-back")
-                  > hookEvents(heir).lastIndexOf("quorum-lost"));
+              hookEvents(successor).lastIndexOf("quorum-back")
+                  > hookEvents(successor).lastIndexOf("quorum-lost"));
     }
   }
 }

@@ -47,7 +47,7 @@ class MemberDiffTest {
   void diffListsDivergentRecordsWhenRunOnAnyMember() throws Exception {
     ClusterSpec spec =
         ClusterSpec.in(dir)
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .addConfigLine("cluster.digest-interval = 1 s")
             .environment("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
     try (DaemonCluster cluster = spec.build()) {
@@ -65,8 +65,8 @@ class MemberDiffTest {
           () -> cluster.members().stream().allMatch(member -> sessions(member) == 502));
       Files.delete(garble);
 
-      for (DaemonMember asked : cluster.members()) {
-        ExternalCommand.Result text = asked.runCtl("diff", leader.name(), bad.name());
+      for (DaemonMember queried : cluster.members()) {
+        ExternalCommand.Result text = queried.runCtl("diff", leader.name(), bad.name());
         assertThat(text.exit()).as("%s", text).isEqualTo(65);
         assertThat(text.out()).contains("http f1", "differs-", "last access", "502");
         assertThat(text.out()).doesNotContain("client-");

@@ -95,7 +95,7 @@ class OperationsTest {
    * Accepts exit code 0, and also 1 (degraded) for {@code status}, because the cluster may be
    * degraded during a procedure.
    */
-  private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
-    return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
+  private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
+    return result.exit() == 0 || subcommand.equals("status") && result.exit() == 1;
   }
 }

@@ -126,11 +126,11 @@ class OperatorTest {
     cluster.awaitThat("both are held", () -> sessions(leader, "f2") >= 10);
     cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess();
 
-    ExternalCommand.Result answer =
+    ExternalCommand.Result result =
         cluster.followers().get(0).runCtl("clear", "http", "f2").assertSuccess();
 
-    assertThat(answer.out()).isEmpty();
-    assertThat(answer.err()).contains("HTTP", "farm f2");
+    assertThat(result.out()).isEmpty();
+    assertThat(result.err()).contains("HTTP", "farm f2");
     cluster.awaitThat(
         "f2 is empty everywhere",
         () -> cluster.members().stream().allMatch(member -> sessions(member, "f2") == 0));
@@ -142,12 +142,12 @@ class OperatorTest {
   void stopAndClearRejectUnknownFarmName() {
     DaemonMember follower = cluster.followers().get(0);
 
-    for (String verb : new String[] {"stop", "clear"}) {
-      ExternalCommand.Result answer = follower.runCtl(verb, "http", "f11");
+    for (String command : new String[] {"stop", "clear"}) {
+      ExternalCommand.Result result = follower.runCtl(command, "http", "f11");
 
-      assertThat(answer.exit()).as(verb).isEqualTo(65);
-      assertThat(answer.out()).as(verb).isEmpty();
-      assertThat(answer.err()).as(verb).contains("f11", "f1, f2");
+      assertThat(result.exit()).as(command).isEqualTo(65);
+      assertThat(result.out()).as(command).isEmpty();
+      assertThat(result.err()).as(command).contains("f11", "f1, f2");
     }
     assertThat(follower.runCtl("clear", "recent", "table", "T11").exit()).isEqualTo(65);
   }

@@ -46,7 +46,7 @@ class PurgeTest {
     cluster =
         ClusterSpec.in(dir)
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("bob-", 50);
@@ -65,7 +65,7 @@ class PurgeTest {
     ExternalCommand.Result first = stays.runCtl("-o", "json", "purge", "--key", KEY);
     assertThat(first.exit()).as(first.out() + first.err()).isEqualTo(75);
     JsonNode report = JSON.readTree(first.out());
-    JsonSchema.of("purge").check(report);
+    JsonSchema.of("purge").assertValid(report);
     assertThat(report.path("result").asText()).isEqualTo("incomplete");
     assertThat(report.at("/scopes/0/records").asInt()).isEqualTo(1);
     assertThat(report.at("/members/away")).hasSize(1);

@@ -51,9 +51,9 @@ class ReloadTest {
             "recent { enabled = false }\nhooks { any = \""
                 + hook
                 + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
-        ExternalCommand.Result answer = each.runCtl("-o", "json", "reload").assertSuccess();
-        JsonSchema.of("reload").check(new ObjectMapper().readTree(answer.out()));
-        assertThat(answer.out()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
+        ExternalCommand.Result result = each.runCtl("-o", "json", "reload").assertSuccess();
+        JsonSchema.of("reload").assertValid(new ObjectMapper().readTree(result.out()));
+        assertThat(result.out()).contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
         assertThat(each.runCtl("reload").assertSuccess().out())
             .startsWith("needs a restart: promotion.deadline\n");
       }

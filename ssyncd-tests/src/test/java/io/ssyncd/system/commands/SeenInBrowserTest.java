@@ -145,7 +145,7 @@ class SeenInBrowserTest {
         L4Farm.loadNftRules(balancer, Path.of("..", "deploy", "examples", "nftables-farm.nft"));
       }
       balancers.start();
-      DaemonMember leader = balancers.awaitMaster();
+      DaemonMember leader = balancers.awaitServingLeader();
       DaemonMember watched = balancers.cluster().followers().get(1);
       try (Browser browser = network.of(watched).call(() -> new Browser(dir))) {
         addElements(network.of(leader), 0);
@@ -190,7 +190,7 @@ class SeenInBrowserTest {
 
         balancers.bootHost(leader);
         browser.await(state("healthy"));
-        addElements(network.of(balancers.awaitMaster()), rounds + 1);
+        addElements(network.of(balancers.awaitServingLeader()), rounds + 1);
         awaitRecords(browser, 201 + rounds * (SESSIONS + 100));
         browser.await(state("healthy") + " && " + pageContainsScript(ALL_THE_SAME));
         browser.setViewport(1100, 900, false);

@@ -96,20 +96,20 @@ class ToolTest {
     cluster.close();
   }
 
-  private static JsonNode json(ExternalCommand.Result answer) throws IOException {
-    assertThat(answer.out()).as("%s", answer).endsWith("}\n");
-    return JSON.readTree(answer.out());
+  private static JsonNode json(ExternalCommand.Result result) throws IOException {
+    assertThat(result.out()).as("%s", result).endsWith("}\n");
+    return JSON.readTree(result.out());
   }
 
   /** Runs a command and validates its JSON output against the given section of the manual. */
-  private static JsonNode runAndCheckSchema(String section, int exit, String... verb)
+  private static JsonNode runAndCheckSchema(String section, int exit, String... subcommand)
       throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
-    arguments.addAll(List.of(verb));
-    ExternalCommand.Result answer = follower.runCtl(arguments.toArray(String[]::new));
-    assertThat(answer.exit()).as("%s", answer).isEqualTo(exit);
-    JsonNode document = json(answer);
-    JsonSchema.of(section).check(document);
+    arguments.addAll(List.of(subcommand));
+    ExternalCommand.Result result = follower.runCtl(arguments.toArray(String[]::new));
+    assertThat(result.exit()).as("%s", result).isEqualTo(exit);
+    JsonNode document = json(result);
+    JsonSchema.of(section).assertValid(document);
     return document;
   }
 
@@ -118,7 +118,7 @@ class ToolTest {
   void jsonOutputOfEveryCommandMatchesTheDocumentedSchema() throws IOException {
     JsonNode status = runAndCheckSchema("status", 0, "status");
     for (String list : List.of("members[]", "sinks[]", "sources[]", "queues[]", "failovers[]")) {
-      assertThat(JsonSchema.at(status, list)).as(list).isNotEmpty();
+      assertThat(JsonSchema.nodesAt(status, list)).as(list).isNotEmpty();
     }
     runAndCheckSchema("health", 0, "health");
     runAndCheckSchema("members", 0, "members");
@@ -222,11 +222,11 @@ class ToolTest {
   @Test
   @Order(6)
   void findAndHistoryHideBasicAuthPasswords() throws IOException {
-    for (String verb : List.of("find", "history")) {
+    for (String subcommand : List.of("find", "history")) {
       for (String format : List.of("text", "json")) {
-        ExternalCommand.Result answer = follower.runCtl("-o", format, verb, SECRET);
-        assertThat(answer.assertSuccess().out())
-            .as(verb)
+        ExternalCommand.Result result = follower.runCtl("-o", format, subcommand, SECRET);
+        assertThat(result.assertSuccess().out())
+            .as(subcommand)
             .contains("basic")
             .doesNotContain("secret\"")
             .doesNotContain(SECRET);
@@ -261,7 +261,7 @@ class ToolTest {
           .allMatch(line -> line.contains(" put ") && line.contains("http f1"));
       String line = secrets.lines().get(0);
       JsonNode change = JSON.readTree(line);
-      JsonSchema.of("watch").check(change);
+      JsonSchema.of("watch").assertValid(change);
       assertThat(change.path("key").isNull()).isTrue();
       assertThat(line).doesNotContain("hidden");
     }
@@ -320,7 +320,7 @@ class ToolTest {
     DaemonMember left = cluster.running().stream().filter(m -> m != next).findFirst().orElseThrow();
     cluster.awaitThat("it misses who was drained", () -> left.hasWarning("member-unreachable"));
     JsonNode forced = json(left.runCtl("-o", "json", "drain", "--force"));
-    JsonSchema.of("drain").check(forced);
+    JsonSchema.of("drain").assertValid(forced);
     assertThat(forced.path("forced").asText()).contains("break the quorum");
     assertThat(left.daemon().awaitExit()).isZero();
   }

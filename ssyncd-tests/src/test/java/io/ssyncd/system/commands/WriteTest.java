@@ -147,7 +147,7 @@ class WriteTest {
         ClusterSpec.in(dir)
             .disableStandbySync()
             .members("lb1", "lb2")
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", 100);

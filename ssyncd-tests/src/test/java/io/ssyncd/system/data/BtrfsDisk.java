@@ -21,17 +21,17 @@ final class BtrfsDisk extends DatasetTestDisk {
 
   @Override
   void create() {
-    sh("btrfs subvolume create www; mkdir www/child").assertSuccess();
+    runShell("btrfs subvolume create www; mkdir www/child").assertSuccess();
   }
 
   @Override
   void reclaimFreeSpace() {
-    sh("btrfs filesystem sync .").assertSuccess();
+    runShell("btrfs filesystem sync .").assertSuccess();
   }
 
   @Override
-  void wipe() {
-    sh("find copies -inum 256 -prune -exec btrfs subvolume delete {} +; rm -r copies")
+  void destroyReplicas() {
+    runShell("find copies -inum 256 -prune -exec btrfs subvolume delete {} +; rm -r copies")
         .assertSuccess();
   }
 

@@ -19,49 +19,51 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   @Test
   void snapshotWarnsAboutNestedSubvolume() {
     DaemonMember live = data.awaitServing();
-    data.disk(live).sh("btrfs subvolume create www/nested").assertSuccess();
+    data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
     assertThat(live.hasWarning("data-nested")).isTrue();
-    data.disk(live).sh("btrfs subvolume delete www/nested").assertSuccess();
+    data.disk(live).runShell("btrfs subvolume delete www/nested").assertSuccess();
     data.awaitAllWritesReplicated();
   }
 
   @Test
   void refusesHandoverWhenANestedSubvolumeIsNotReplicated() {
     DaemonMember live = data.awaitServing();
-    data.disk(live).sh("btrfs subvolume create www/nested").assertSuccess();
+    data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
 
-    assertThat(data.other(live).runCtl("switch", "master").exit()).isEqualTo(75);
+    assertThat(data.otherBalancer(live).runCtl("switch", "master").exit()).isEqualTo(75);
 
     assertThat(live.hasWarning("data-nested")).isTrue();
     assertThat(data.awaitServing()).isSameAs(live);
-    data.disk(live).sh("btrfs subvolume delete www/nested").assertSuccess();
+    data.disk(live).runShell("btrfs subvolume delete www/nested").assertSuccess();
     data.awaitAllWritesReplicated();
   }
 
   @Test
   void mountBelowTheLiveDatasetMakesStandbysNotReady() {
     DaemonMember live = data.awaitServing();
-    data.disk(live).sh("mount --mkdir -t tmpfs none www/mounted").assertSuccess();
+    data.disk(live).runShell("mount --mkdir -t tmpfs none www/mounted").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
 
     assertThat(live.runCtl("status").out()).contains("www/mounted");
     awaitOnEveryMember("lacks the subvolumes or mounts");
 
-    data.disk(live).sh("umount www/mounted; rmdir www/mounted").assertSuccess();
+    data.disk(live).runShell("umount www/mounted; rmdir www/mounted").assertSuccess();
     data.awaitAllWritesReplicated();
   }
 
   @Test
   void mountAtStandbyLivePathIsReportedBeforeFailover() {
-    DaemonMember standby = data.other(data.awaitServing());
-    data.disk(standby).sh("mount --mkdir -t tmpfs none www; echo own > www/file").assertSuccess();
+    DaemonMember standby = data.otherBalancer(data.awaitServing());
+    data.disk(standby)
+        .runShell("mount --mkdir -t tmpfs none www; echo own > www/file")
+        .assertSuccess();
     data.retryUntilSuccess(standby, DatasetTestCluster.datasetRequest("data-pull"));
 
     awaitOnEveryMember("would fail to go live");
     assertThat(standby.hasWarning("data-stray")).isTrue();
 
-    data.disk(standby).sh("umount www; rmdir www").assertSuccess();
+    data.disk(standby).runShell("umount www; rmdir www").assertSuccess();
     data.retryUntilSuccess(standby, DatasetTestCluster.datasetRequest("data-pull"));
     cluster.awaitThat("the warning ends", () -> !standby.hasWarning("data-failed"));
     data.awaitAllWritesReplicated();
@@ -74,15 +76,15 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   @Test
   void appendOnlyFileDoesNotBlockReplicationToTheFormerLeader() throws IOException {
     DaemonMember first = data.awaitServing();
-    String file = newFile();
-    data.write(file, SMALL);
-    data.disk(first).sh("chattr +a www/" + file).assertSuccess();
-    DaemonMember second = data.other(first);
+    String file = nextFileName();
+    data.write(file, SMALL_FILE_BYTES);
+    data.disk(first).runShell("chattr +a www/" + file).assertSuccess();
+    DaemonMember second = data.otherBalancer(first);
     data.transferLeadershipTo(second);
     data.awaitAllWritesReplicated();
     long before = DatasetTestCluster.pulledBytes(first);
 
-    data.write(file, 2 * SMALL);
+    data.write(file, 2 * SMALL_FILE_BYTES);
 
     data.awaitAllWritesReplicated();
     assertThat(DatasetTestCluster.pulledBytes(first) - before)
@@ -108,7 +110,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   @Test
   void replicaOnMissingDiskIsReportedWithoutAge() {
     DaemonMember live = data.awaitServing();
-    DaemonMember odd = data.other(live);
+    DaemonMember odd = data.otherBalancer(live);
     String mount = data.disk(odd).host.mountPoint().toString();
     data.disk(odd).host.run("mount", "-t", "tmpfs", "none", mount).assertSuccess();
     assertThat(DatasetTestCluster.tryRequest(odd, DatasetTestCluster.datasetRequest("data-pull")))
@@ -118,7 +120,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
         cluster.await(
             "the leader says that it has none",
             () ->
-                Optional.of(DatasetTestCluster.copy(DatasetTestCluster.status(live), odd))
+                Optional.of(DatasetTestCluster.replicaStatus(DatasetTestCluster.status(live), odd))
                     .filter(its -> its.path("state").asText().equals("none")));
     assertThat(copy.hasNonNull("ageSeconds")).isFalse();
 

@@ -60,7 +60,7 @@ final class DatasetApplication implements AutoCloseable {
     private OpenFile(DaemonMember member, String path) throws IOException {
       this.member = member;
       this.path = path;
-      Path file = testbed.live(member).resolve(path);
+      Path file = testbed.liveDirectory(member).resolve(path);
       // Avoids createDirectories, which would also create the dataset's live directory if it is
       // missing.
       if (!Files.exists(file.getParent())) {
@@ -80,7 +80,7 @@ final class DatasetApplication implements AutoCloseable {
           channel.write(bytes);
         }
         channel.force(true);
-        ledger.acknowledged(write);
+        ledger.recordWrite(write);
       }
     }
 
@@ -109,8 +109,8 @@ final class DatasetApplication implements AutoCloseable {
             ifRunning(
                 leader,
                 () -> {
-                  deleteTree(testbed.live(leader).resolve(old));
-                  ledger.deleted(old);
+                  deleteTree(testbed.liveDirectory(leader).resolve(old));
+                  ledger.recordDirectoryDeletion(old);
                   return true;
                 }));
   }
@@ -171,7 +171,9 @@ final class DatasetApplication implements AutoCloseable {
   }
 
   private void onLeader(Predicate<DaemonMember> action) {
-    testbed.cluster().await("the application writes", () -> testbed.serving().filter(action));
+    testbed
+        .cluster()
+        .await("the application writes", () -> testbed.findServingLeader().filter(action));
   }
 
   /**
@@ -179,11 +181,11 @@ final class DatasetApplication implements AutoCloseable {
    * "running" synchronize with the {@code data/application-hook} script.
    */
   private synchronized boolean ifRunning(DaemonMember member, FileAction action) {
-    Path writing = testbed.file(member, "writing");
+    Path writing = testbed.flagFile(member, "writing");
     try {
       Files.createFile(writing);
       try {
-        return Files.exists(testbed.file(member, "running")) && action.run();
+        return Files.exists(testbed.flagFile(member, "running")) && action.run();
       } finally {
         Files.delete(writing);
       }

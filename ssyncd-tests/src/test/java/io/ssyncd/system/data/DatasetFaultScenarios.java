@@ -26,19 +26,19 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Test
   void changesReplicateAutomaticallyAndIncrementally() throws IOException {
     long before = totalPulledBytes();
-    data.write("index", SMALL);
-    data.write(newFile(), LARGE);
+    data.write("index", SMALL_FILE_BYTES);
+    data.write(nextFileName(), LARGE_FILE_BYTES);
     cluster.awaitThat(
         "a copy has them",
         () -> {
-          DaemonMember other = data.other(data.awaitServing());
+          DaemonMember other = data.otherBalancer(data.awaitServing());
           String newest = DatasetTestCluster.status(other).path("generation").asText();
           return data.disk(other).generationContents(newest).equals(data.expectedContents());
         });
-    data.write("index", SMALL);
+    data.write("index", SMALL_FILE_BYTES);
     data.awaitAllWritesReplicated();
     assertThat(totalPulledBytes() - before)
-        .isBetween(2L * LARGE, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
+        .isBetween(2L * LARGE_FILE_BYTES, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
   }
 
   @Test
@@ -46,7 +46,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     DaemonMember old = data.awaitServing();
     data.kill(old);
     data.awaitAllWritesReplicated();
-    data.write(newFile(), LARGE);
+    data.write(nextFileName(), LARGE_FILE_BYTES);
     data.awaitAllWritesReplicated();
     Map<DaemonMember, Long> ages = new HashMap<>();
     for (DaemonMember member : cluster.running()) {
@@ -54,7 +54,8 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
           cluster.await(
               member.name() + " says that it is away and behind",
               () ->
-                  Optional.of(DatasetTestCluster.copy(DatasetTestCluster.status(member), old))
+                  Optional.of(
+                          DatasetTestCluster.replicaStatus(DatasetTestCluster.status(member), old))
                       .filter(copy -> !copy.path("reachable").asBoolean())
                       .filter(copy -> copy.path("state").asText().equals("behind")));
       assertThat(away.path("bytesBehind").asLong()).isPositive();
@@ -65,7 +66,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
             cluster.awaitThat(
                 "its copy grows older",
                 () ->
-                    DatasetTestCluster.copy(DatasetTestCluster.status(member), old)
+                    DatasetTestCluster.replicaStatus(DatasetTestCluster.status(member), old)
                             .path("ageSeconds")
                             .asLong()
                         > age));
@@ -73,7 +74,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     old.start();
     data.awaitAllWritesReplicated();
     assertThat(DatasetTestCluster.pulledBytes(old))
-        .isBetween((long) LARGE, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
+        .isBetween((long) LARGE_FILE_BYTES, (long) DatasetTestCluster.INITIAL_FILE_BYTES);
     // A snapshot left uncommitted by the kill becomes a preserved copy, even if it equals the
     // previous snapshot.
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
@@ -83,10 +84,10 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   void divergentWritesOnFormerLeaderAreKeptAsPreservedCopy() throws IOException {
     DaemonMember old = killServingMember();
     data.disk(old)
-        .sh("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")
+        .runShell("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")
         .assertSuccess();
     Set<String> alone = data.disk(old).liveContents();
-    data.write("index", SMALL);
+    data.write("index", SMALL_FILE_BYTES);
 
     old.start();
     data.awaitAllWritesReplicated();
@@ -125,18 +126,18 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     DaemonMember full = putStandbyInMaintenance();
     DatasetTestDisk disk = data.disk(full);
     Set<String> before = data.expectedContents();
-    disk.sh("for i in 1 2 3; do cat /dev/zero >>ballast || sync ballast; done");
+    disk.runShell("for i in 1 2 3; do cat /dev/zero >>ballast || sync ballast; done");
     data.write("large", 3 * DatasetTestCluster.INITIAL_FILE_BYTES);
-    Future<?> unused = data.beginSnapshot();
+    Future<?> unused = data.requestSnapshotAsync();
     cluster.awaitThat("it warns", () -> full.hasWarning("data-full"));
     awaitNewestGenerationOnThirdMember(full);
-    JsonNode copy = DatasetTestCluster.copy(DatasetTestCluster.status(full), full);
+    JsonNode copy = DatasetTestCluster.replicaStatus(DatasetTestCluster.status(full), full);
     assertThat(copy.path("state").asText()).isEqualTo("behind");
 
     // ZFS needs free space to read the replica, so suspend the daemon to keep it from using the
     // freed space first.
     full.suspend();
-    disk.sh(": >ballast; sync ballast; rm ballast").assertSuccess();
+    disk.runShell(": >ballast; sync ballast; rm ballast").assertSuccess();
     disk.reclaimFreeSpace();
     cluster.awaitThat(
         "its copy is whole",
@@ -145,7 +146,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     data.retryUntilSuccess(full, DatasetTestCluster.datasetRequest("data-pull"));
     data.awaitAllWritesReplicated();
     cluster.awaitThat("it warns no more", () -> !full.hasWarning("data-full"));
-    data.maintenance(full, "off");
+    data.setMaintenanceMode(full, "off");
     data.write("large", 0);
     data.awaitAllWritesReplicated();
   }
@@ -155,34 +156,34 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   void killDuringReplicationStepLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
     Set<String> copied = data.expectedContents();
-    DaemonMember successor = data.other(data.awaitServing());
+    DaemonMember successor = data.otherBalancer(data.awaitServing());
     Files.writeString(
         data.flagFile("trap"), moment + " " + data.disk(successor).commandPattern(step) + "\n");
     if (step == DatasetTestDisk.Step.GO_LIVE || step == DatasetTestDisk.Step.STEP_DOWN) {
-      Files.writeString(data.flagFile("last-words"), newFile());
+      Files.writeString(data.flagFile("last-words"), nextFileName());
       while (Files.exists(data.flagFile("trap"))) {
-        Future<?> switched = DatasetTestCluster.beginSwitch(successor);
+        Future<?> switched = DatasetTestCluster.requestLeadershipAsync(successor);
         cluster.awaitThat(
             "leadership moves", () -> switched.isDone() || !Files.exists(data.flagFile("trap")));
       }
       Files.delete(data.flagFile("last-words"));
     } else {
-      data.write(newFile(), LARGE);
-      Future<?> unused = data.beginSnapshot();
+      data.write(nextFileName(), LARGE_FILE_BYTES);
+      Future<?> unused = data.requestSnapshotAsync();
     }
     DaemonMember victim =
         cluster.await("a daemon is " + moment + " " + step, data::memberWithBlockedCommand);
     data.kill(victim);
-    data.write(newFile(), SMALL);
+    data.write(nextFileName(), SMALL_FILE_BYTES);
     victim.start();
 
-    Set<String> live = data.awaitEqual();
+    Set<String> live = data.awaitReplicasInSync();
     assertThat(live).containsAll(copied);
     Set<String> missing = new HashSet<>(data.expectedContents());
     missing.removeAll(live);
     assertThat(missing).as("what is not live is set aside").isSubsetOf(data.dropPreservedCopies());
     for (String line : missing) {
-      data.forget(line);
+      data.removeExpectedFile(line);
     }
     assertThat(live).isEqualTo(data.expectedContents());
     cluster.awaitThat(
@@ -208,14 +209,14 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Tag("soak")
   @Test
   void memberThatMissedPrunedGenerationsStillCatchesUpIncrementally() throws IOException {
-    DaemonMember away = data.other(data.awaitServing());
+    DaemonMember away = data.otherBalancer(data.awaitServing());
     data.kill(away);
     for (int i = 0; i < 5; i++) {
-      data.write(newFile(), SMALL);
+      data.write(nextFileName(), SMALL_FILE_BYTES);
       data.awaitAllWritesReplicated();
     }
-    data.transferLeadershipTo(data.other(data.awaitServing()));
-    data.write(newFile(), SMALL);
+    data.transferLeadershipTo(data.otherBalancer(data.awaitServing()));
+    data.write(nextFileName(), SMALL_FILE_BYTES);
     data.transferLeadershipTo(away.start());
     data.awaitAllWritesReplicated();
     assertThat(DatasetTestCluster.pulledBytes(away))
@@ -230,7 +231,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
       data.kill(member);
     }
     cluster.start();
-    data.write(newFile(), SMALL);
+    data.write(nextFileName(), SMALL_FILE_BYTES);
     data.awaitAllWritesReplicated();
     assertThat(totalPulledBytes()).isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
@@ -241,8 +242,8 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   void resumedFormerLeaderDoesNotOverwriteNewerData() {
     DaemonMember old = data.awaitServing();
     old.suspend();
-    data.write("index", SMALL);
-    data.disk(old).sh("echo alone >www/index; sync www/index");
+    data.write("index", SMALL_FILE_BYTES);
+    data.disk(old).runShell("echo alone >www/index; sync www/index");
     Set<String> alone = data.disk(old).liveContents();
     old.resume();
     data.awaitAllWritesReplicated();

@@ -96,7 +96,7 @@ final class DatasetFaults {
     counts.merge(kind.name(), 1, Integer::sum);
     switch (kind) {
       case SNAPSHOTS -> takeGenerations();
-      case SWITCH -> testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMaster());
+      case SWITCH -> testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMasterRequest());
       case MAINTENANCE -> maintenance(leader);
       case STOP_LEADER -> stop(leader);
       case OPEN_FILE -> switchWithOpenFile(leader, standby);
@@ -118,7 +118,7 @@ final class DatasetFaults {
         if (random.nextBoolean()) {
           history.accept("request a snapshot from the isolated leader");
           Future<?> unused =
-              DatasetTestbed.send(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
+              DatasetTestbed.sendAsync(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
         }
         continueWithout(leader, true);
       }
@@ -127,10 +127,11 @@ final class DatasetFaults {
         takeGenerations();
       }
       case KILL_IN_FAILOVER -> interruptFailover(leader);
-      case KILL_IN_PULL, KILL_IN_HANDOVER, SPLIT_IN_HANDOVER -> interrupt(leader, standby, kind);
+      case KILL_IN_PULL, KILL_IN_HANDOVER, SPLIT_IN_HANDOVER ->
+          interruptReplicationStep(leader, standby, kind);
     }
     history.accept("reconnect and start all members");
-    testbed.repair();
+    testbed.reconnectAndStartAll();
   }
 
   private void writeAndMaybeSnapshot() {
@@ -160,7 +161,7 @@ final class DatasetFaults {
                 "a snapshot",
                 () ->
                     testbed
-                        .serving()
+                        .findServingLeader()
                         .flatMap(
                             on ->
                                 DatasetTestCluster.tryRequest(
@@ -172,7 +173,9 @@ final class DatasetFaults {
 
   private void maintenance(DaemonMember leader) {
     testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "on"));
-    testbed.cluster().await("a new leader", () -> testbed.serving().filter(on -> on != leader));
+    testbed
+        .cluster()
+        .await("a new leader", () -> testbed.findServingLeader().filter(on -> on != leader));
     testbed.retryUntilSuccess(leader, ControlCall.request("maintenance").put("to", "off"));
   }
 
@@ -199,7 +202,7 @@ final class DatasetFaults {
     }
     try (OpenFile file = opened.get()) {
       file.append(0);
-      testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMaster());
+      testbed.retryUntilSuccess(standby, DatasetTestbed.switchToMasterRequest());
       application.write();
       if (writeAfterwards) {
         history.accept("write to the open file on " + leader.name());
@@ -212,7 +215,7 @@ final class DatasetFaults {
    * Blocks a btrfs command, then kills or isolates either the member that runs it or that member's
    * peer.
    */
-  private void interrupt(DaemonMember leader, DaemonMember standby, Kind kind)
+  private void interruptReplicationStep(DaemonMember leader, DaemonMember standby, Kind kind)
       throws IOException, InterruptedException {
     boolean handover = kind != Kind.KILL_IN_PULL;
     DatasetTestDisk.Step step = pick(handover ? HANDOVER_STEPS : PULL_STEPS);
@@ -222,7 +225,7 @@ final class DatasetFaults {
     String trap = moment + " " + testbed.disk(leader).commandPattern(step);
     Optional<DaemonMember> blocked =
         handover ? blockHandover(trap, leader, standby) : blockPull(trap, standby);
-    noteTrap(blocked, moment, step);
+    recordBlockedCommand(blocked, moment, step);
 
     DaemonMember target = blocked.orElse(standby);
     DaemonMember victim = !hitPeer ? target : target == leader ? standby : leader;
@@ -231,7 +234,7 @@ final class DatasetFaults {
     } else {
       kill(victim);
     }
-    testbed.releaseTrap();
+    testbed.releaseBlockedCommand();
     continueWithout(victim, random.nextBoolean() || kind == Kind.SPLIT_IN_HANDOVER);
   }
 
@@ -240,20 +243,22 @@ final class DatasetFaults {
    */
   private void interruptFailover(DaemonMember leader) throws IOException, InterruptedException {
     String moment = pick(List.of("BEFORE", "AFTER"));
-    testbed.setTrap(
+    testbed.blockNextCommand(
         moment + " " + testbed.disk(leader).commandPattern(DatasetTestDisk.Step.GO_LIVE));
     isolate(leader);
     maybeWriteOn(leader);
     // If the leader had just handed over, isolating it causes no failover and no command is
     // blocked.
-    Optional<DaemonMember> blocked = testbed.awaitTrap(() -> testbed.serving().isPresent());
-    noteTrap(blocked, moment, DatasetTestDisk.Step.GO_LIVE);
+    Optional<DaemonMember> blocked =
+        testbed.awaitBlockedCommand(() -> testbed.findServingLeader().isPresent());
+    recordBlockedCommand(blocked, moment, DatasetTestDisk.Step.GO_LIVE);
     blocked.ifPresent(this::kill);
-    testbed.releaseTrap();
+    testbed.releaseBlockedCommand();
     maybeWriteOn(leader);
   }
 
-  private void noteTrap(Optional<DaemonMember> blocked, String moment, DatasetTestDisk.Step step) {
+  private void recordBlockedCommand(
+      Optional<DaemonMember> blocked, String moment, DatasetTestDisk.Step step) {
     history.accept(
         blocked.map(DaemonMember::name).orElse("no member") + " is blocked " + moment + " " + step);
     counts.merge(blocked.isPresent() ? "blocked in " + step : "trap missed", 1, Integer::sum);
@@ -262,14 +267,14 @@ final class DatasetFaults {
   private Optional<DaemonMember> blockPull(String trap, DaemonMember standby) throws IOException {
     testbed.awaitCopy(standby);
     application.writeLarge();
-    testbed.setTrap(trap);
+    testbed.blockNextCommand(trap);
     Future<?> pulled =
-        DatasetTestbed.send(standby, DatasetTestCluster.datasetRequest("data-snapshot"))
+        DatasetTestbed.sendAsync(standby, DatasetTestCluster.datasetRequest("data-snapshot"))
             .thenRun(
                 () ->
                     DatasetTestCluster.tryRequest(
                         standby, DatasetTestCluster.datasetRequest("data-pull")));
-    return testbed.awaitTrap(pulled::isDone);
+    return testbed.awaitBlockedCommand(pulled::isDone);
   }
 
   /**
@@ -281,20 +286,20 @@ final class DatasetFaults {
       String trap, DaemonMember leader, DaemonMember standby) throws IOException {
     testbed.awaitCopy(standby);
     Future<?> switched;
-    Path delay = Files.createFile(testbed.file(leader, "slow-stop"));
+    Path delay = Files.createFile(testbed.flagFile(leader, "slow-stop"));
     try {
-      switched = DatasetTestbed.send(standby, DatasetTestbed.switchToMaster());
+      switched = DatasetTestbed.sendAsync(standby, DatasetTestbed.switchToMasterRequest());
       testbed
           .cluster()
           .awaitThat(
               "the stop hook runs",
-              () -> switched.isDone() || !Files.exists(testbed.file(leader, "running")));
+              () -> switched.isDone() || !Files.exists(testbed.flagFile(leader, "running")));
       application.writeIgnoringHooks(leader, DatasetApplication.LARGE_BYTES);
-      testbed.setTrap(trap);
+      testbed.blockNextCommand(trap);
     } finally {
       Files.delete(delay);
     }
-    return testbed.awaitTrap(switched::isDone);
+    return testbed.awaitBlockedCommand(switched::isDone);
   }
 
   /**

@@ -22,11 +22,11 @@ import org.junit.jupiter.api.Test;
 abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
   void snapshotOfUnchangedDatasetCreatesNoGeneration() {
-    DaemonMember asked = data.other(data.awaitServing());
+    DaemonMember standby = data.otherBalancer(data.awaitServing());
     Set<String> names = new HashSet<>();
     for (int i = 0; i < 3; i++) {
       names.add(
-          data.retryUntilSuccess(asked, DatasetTestCluster.datasetRequest("data-snapshot"))
+          data.retryUntilSuccess(standby, DatasetTestCluster.datasetRequest("data-snapshot"))
               .path("generation")
               .asText());
     }
@@ -38,7 +38,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
   void ssyncdctlCreatesPullsAndShowsAGeneration() throws IOException {
     DaemonMember standby = putStandbyInMaintenance();
-    data.write(newFile(), SMALL);
+    data.write(nextFileName(), SMALL_FILE_BYTES);
     runCtlWithRetry(standby, "data", "snapshot", DatasetTestDisk.SET);
     JsonNode pulled =
         new ObjectMapper()
@@ -47,20 +47,20 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
         .isEqualTo(data.expectedContents());
     assertThat(standby.runCtl("data").out()).contains(DatasetTestDisk.SET, "lb1", "lb2", "lb3");
     assertThat(standby.runCtl("data", "start", DatasetTestDisk.SET).exit()).isNotZero();
-    data.maintenance(standby, "off");
+    data.setMaintenanceMode(standby, "off");
     data.awaitAllWritesReplicated();
   }
 
   @Test
   void switchCommandLosesNoWrites() throws IOException {
     long before = totalPulledBytes();
-    handOver(old -> data.transferLeadershipTo(data.other(old)));
+    assertHandoverLosesNoWrites(old -> data.transferLeadershipTo(data.otherBalancer(old)));
     assertThat(totalPulledBytes() - before).isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
   }
 
   @Test
   void drainCommandLosesNoWrites() throws IOException {
-    handOver(
+    assertHandoverLosesNoWrites(
         old -> {
           data.retryUntilSuccess(old, ControlCall.request("drain"));
           assertThat(old.daemon().awaitExit()).isZero();
@@ -69,17 +69,17 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
 
   @Test
   void gracefulLeaderShutdownLosesNoWrites() throws IOException {
-    handOver(DaemonMember::stop);
+    assertHandoverLosesNoWrites(DaemonMember::stop);
   }
 
   /**
    * Performs a handover and asserts that no write is lost, including a final write that the
    * application makes while the hook stops it.
    */
-  private void handOver(Consumer<DaemonMember> how) throws IOException {
-    String last = newFile();
+  private void assertHandoverLosesNoWrites(Consumer<DaemonMember> how) throws IOException {
+    String last = nextFileName();
     Files.writeString(data.flagFile("last-words"), last);
-    data.write(newFile(), SMALL);
+    data.write(nextFileName(), SMALL_FILE_BYTES);
     how.accept(data.awaitServing());
     cluster.awaitThat(
         "the program has ended", () -> Files.exists(data.flagFile("written").resolve(last)));
@@ -92,14 +92,14 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
 
   @Test
   void writeToOpenFileAfterHandoverIsKeptAsPreservedCopy() throws IOException {
-    data.write("open", SMALL);
+    data.write("open", SMALL_FILE_BYTES);
     DaemonMember old = data.awaitServing();
     DatasetTestDisk disk = data.disk(old);
     try (FileChannel open =
         FileChannel.open(
             disk.host.pathFromOutside(disk.livePath().resolve("open")),
             StandardOpenOption.APPEND)) {
-      data.maintenance(old, "on");
+      data.setMaintenanceMode(old, "on");
       assertThat(data.awaitServing()).isNotSameAs(old);
       cluster.awaitThat("it warns", () -> old.hasWarning("data-busy"));
       open.write(StandardCharsets.UTF_8.encode("too late"));
@@ -111,7 +111,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     Set<String> late = data.dropPreservedCopies();
     late.removeAll(data.expectedContents());
     assertThat(late).singleElement().asString().endsWith("./open");
-    data.maintenance(old, "off");
+    data.setMaintenanceMode(old, "off");
   }
 
   @Test
@@ -119,14 +119,14 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     DaemonMember wiped = putStandbyInMaintenance();
     data.kill(wiped);
     wiped.deleteDataDirectory();
-    data.disk(wiped).wipe();
+    data.disk(wiped).destroyReplicas();
     data.disk(wiped).create();
     Files.createFile(data.flagFile(wiped, "broken"));
     wiped.start();
     cluster.awaitThat("it cannot pull", () -> wiped.hasWarning("data-failed"));
 
     DaemonMember third = forceFailoverTo(wiped);
-    data.maintenance(third, "off");
+    data.setMaintenanceMode(third, "off");
     assertThat(data.awaitServing()).isSameAs(third);
     assertThat(data.disk(third).liveContents()).isEqualTo(data.expectedContents());
 
@@ -148,9 +148,9 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
             .filter(each -> each != live && each != successor)
             .findFirst()
             .orElseThrow();
-    data.maintenance(third, "on");
+    data.setMaintenanceMode(third, "on");
     data.kill(live);
-    data.maintenance(successor, "off");
+    data.setMaintenanceMode(successor, "off");
     cluster.awaitThat("it leads", () -> leads(successor));
     return third;
   }
@@ -164,12 +164,12 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   void outdatedNewLeaderPullsFromAnotherReplica() throws IOException {
     DaemonMember behind = putStandbyInMaintenance();
     Files.createFile(data.flagFile(behind, "broken"));
-    data.write(newFile(), LARGE);
+    data.write(nextFileName(), LARGE_FILE_BYTES);
     awaitNewestGenerationOnThirdMember(behind);
     DaemonMember third = forceFailoverTo(behind);
     Files.delete(data.flagFile(behind, "broken"));
     data.awaitAllWritesReplicated();
-    data.maintenance(third, "off");
+    data.setMaintenanceMode(third, "off");
     cluster.start();
     data.awaitAllWritesReplicated();
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
@@ -180,9 +180,9 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   void leaderThatCannotCatchUpHandsOverToAnUpToDateMember() throws IOException {
     DaemonMember behind = putStandbyInMaintenance();
     Files.createFile(data.flagFile(behind, "broken"));
-    data.write(newFile(), LARGE);
+    data.write(nextFileName(), LARGE_FILE_BYTES);
     awaitNewestGenerationOnThirdMember(behind);
-    data.maintenance(forceFailoverTo(behind), "off");
+    data.setMaintenanceMode(forceFailoverTo(behind), "off");
     assertThat(data.disk(data.awaitServing()).liveContents()).isEqualTo(data.expectedContents());
     Files.delete(data.flagFile(behind, "broken"));
     cluster.start();
@@ -195,10 +195,10 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   void rapidLeadershipTransfersLoseNoWrites() {
     for (int i = 0; i < 12; i++) {
       if (i % 4 == 0) {
-        data.write(newFile(), LARGE);
+        data.write(nextFileName(), LARGE_FILE_BYTES);
       }
       DaemonMember successor = cluster.members().get(i % 3);
-      Future<?> switched = DatasetTestCluster.beginSwitch(successor);
+      Future<?> switched = DatasetTestCluster.requestLeadershipAsync(successor);
       cluster.awaitThat("it leads", () -> switched.isDone() || leads(successor));
     }
     data.awaitAllWritesReplicated();

@@ -34,13 +34,13 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 6, unit = TimeUnit.MINUTES)
 abstract class DatasetScenarioFixture {
-  static final int SMALL = 10_000;
+  static final int SMALL_FILE_BYTES = 10_000;
 
   /**
    * A file size in bytes that exceeds what a send or receive command transfers before the test
    * blocks it in mid-stream.
    */
-  static final int LARGE = 400_000;
+  static final int LARGE_FILE_BYTES = 400_000;
 
   @RegisterExtension
   final AfterEachCallback afterAFailure =
@@ -70,7 +70,7 @@ abstract class DatasetScenarioFixture {
           new DatasetTestCluster(
               Files.createTempDirectory(dir, ""), this::disk, "lb1", "lb2", "lb3");
       cluster = data.cluster;
-      data.begin();
+      data.startWithDataset();
       data.awaitAllWritesReplicated();
       assertThat(DatasetTestCluster.pulledBytes(cluster.member("lb2")))
           .isGreaterThan(DatasetTestCluster.INITIAL_FILE_BYTES);
@@ -85,7 +85,7 @@ abstract class DatasetScenarioFixture {
     }
   }
 
-  String newFile() {
+  String nextFileName() {
     return DatasetTestDisk.CHILD + "/" + ++files;
   }
 
@@ -102,8 +102,8 @@ abstract class DatasetScenarioFixture {
    * standby.
    */
   DaemonMember putStandbyInMaintenance() {
-    DaemonMember member = data.other(data.awaitServing());
-    data.maintenance(member, "on");
+    DaemonMember member = data.otherBalancer(data.awaitServing());
+    data.setMaintenanceMode(member, "on");
     data.awaitAllWritesReplicated();
     return member;
   }

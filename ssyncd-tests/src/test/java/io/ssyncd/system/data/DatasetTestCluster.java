@@ -68,9 +68,9 @@ final class DatasetTestCluster implements AutoCloseable {
       String name = names[hosts.size()];
       DatasetTestDisk disk = kind.apply(hostDirectory(name));
       disks.put(name, disk);
-      install("program", hostDirectory(name).resolve("program"));
-      install("tool", hostDirectory(name).resolve("zfs"));
-      install("tool", hostDirectory(name).resolve("btrfs"));
+      installScript("program", hostDirectory(name).resolve("program"));
+      installScript("tool", hostDirectory(name).resolve("zfs"));
+      installScript("tool", hostDirectory(name).resolve("btrfs"));
       List<String> before = new ArrayList<>(disk.host.commandPrefix());
       before.addAll(
           List.of("sh", "-c", "PATH=$0:$PATH; exec \"$@\"", hostDirectory(name).toString()));
@@ -92,7 +92,7 @@ final class DatasetTestCluster implements AutoCloseable {
     cluster = spec.onHosts(hosts).build();
   }
 
-  private static void install(String resource, Path as) throws IOException {
+  private static void installScript(String resource, Path as) throws IOException {
     try (InputStream text = DatasetTestCluster.class.getResourceAsStream("/data/" + resource)) {
       Files.copy(text, as);
     }
@@ -103,11 +103,11 @@ final class DatasetTestCluster implements AutoCloseable {
    * Creates the dataset on the first member, starts the daemons, and runs {@code ssyncdctl data
    * start} on that member.
    */
-  void begin() {
+  void startWithDataset() {
     DaemonMember first = cluster.members().get(0);
     disk(first).create();
     disk(first)
-        .sh(
+        .runShell(
             "head -c %d /dev/urandom | tee www/bulk >%s/written/bulk"
                 .formatted(INITIAL_FILE_BYTES, dir))
         .assertSuccess();
@@ -148,7 +148,7 @@ final class DatasetTestCluster implements AutoCloseable {
     return cluster.running().stream().filter(each -> !each.name().startsWith("w")).toList();
   }
 
-  DaemonMember other(DaemonMember than) {
+  DaemonMember otherBalancer(DaemonMember than) {
     return balancers().stream().filter(each -> each != than).findFirst().orElseThrow();
   }
 
@@ -176,7 +176,7 @@ final class DatasetTestCluster implements AutoCloseable {
       return Optional.of(ControlCall.send(member.controlSocket(), request, DaemonCluster.TIMEOUT))
           .filter(reply -> reply.exit() == 0)
           .map(ControlCall.Reply::result);
-    } catch (IOException startsOrEnds) {
+    } catch (IOException unavailable) {
       return Optional.empty();
     }
   }
@@ -186,8 +186,8 @@ final class DatasetTestCluster implements AutoCloseable {
     return cluster.await(member.name() + " does " + request, () -> tryRequest(member, request));
   }
 
-  static ObjectNode datasetRequest(String verb) {
-    return ControlCall.request(verb).put("set", DatasetTestDisk.SET);
+  static ObjectNode datasetRequest(String command) {
+    return ControlCall.request(command).put("set", DatasetTestDisk.SET);
   }
 
   void transferLeadershipTo(DaemonMember member) {
@@ -195,19 +195,19 @@ final class DatasetTestCluster implements AutoCloseable {
   }
 
   /** Sends one request to transfer leadership to the member, without waiting for the response. */
-  static CompletableFuture<?> beginSwitch(DaemonMember to) {
-    return begin(to, switchToMasterRequest());
+  static CompletableFuture<?> requestLeadershipAsync(DaemonMember to) {
+    return sendAsync(to, switchToMasterRequest());
   }
 
   /**
    * Requests a dataset snapshot without waiting for the response. Otherwise the leader would take
    * one a few seconds later.
    */
-  CompletableFuture<?> beginSnapshot() {
-    return begin(awaitServing(), datasetRequest("data-snapshot"));
+  CompletableFuture<?> requestSnapshotAsync() {
+    return sendAsync(awaitServing(), datasetRequest("data-snapshot"));
   }
 
-  private static CompletableFuture<?> begin(DaemonMember member, ObjectNode request) {
+  private static CompletableFuture<?> sendAsync(DaemonMember member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
         () -> tryRequest(member, request), task -> new Thread(task, "request").start());
   }
@@ -220,7 +220,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * Turns maintenance mode {@code on} or {@code off}. A member in maintenance mode does not become
    * the leader.
    */
-  void maintenance(DaemonMember member, String to) {
+  void setMaintenanceMode(DaemonMember member, String to) {
     retryUntilSuccess(member, ControlCall.request("maintenance").put("to", to));
   }
 
@@ -233,18 +233,18 @@ final class DatasetTestCluster implements AutoCloseable {
    * Returns the entry for a member's replica in a dataset status, or a missing node if there is no
    * entry.
    */
-  static JsonNode copy(JsonNode status, DaemonMember of) {
-    return each(status.path("copies"))
+  static JsonNode replicaStatus(JsonNode status, DaemonMember of) {
+    return elementsOf(status.path("copies"))
         .filter(copy -> copy.path("member").asText().equals(of.name()))
         .findFirst()
         .orElse(MissingNode.getInstance());
   }
 
   static List<String> preservedCopyNames(DaemonMember member) {
-    return each(status(member).path("aside")).map(JsonNode::asText).toList();
+    return elementsOf(status(member).path("aside")).map(JsonNode::asText).toList();
   }
 
-  private static Stream<JsonNode> each(JsonNode array) {
+  private static Stream<JsonNode> elementsOf(JsonNode array) {
     return StreamSupport.stream(array.spliterator(), false);
   }
 
@@ -267,7 +267,7 @@ final class DatasetTestCluster implements AutoCloseable {
   /**
    * Returns the leader if it has finished its promotion and the simulated application runs on it.
    */
-  Optional<DaemonMember> serving() {
+  Optional<DaemonMember> findServingLeader() {
     return balancers().stream()
         .filter(each -> Files.exists(flagFile(each, "runs")))
         .filter(
@@ -277,14 +277,15 @@ final class DatasetTestCluster implements AutoCloseable {
   }
 
   DaemonMember awaitServing() {
-    return cluster.await("the program runs on the leader", this::serving);
+    return cluster.await("the program runs on the leader", this::findServingLeader);
   }
 
   /**
    * Makes the simulated application write a file of random bytes, on whichever member is serving.
    */
   void write(String file, int bytes) {
-    cluster.await(file + " is written", () -> serving().filter(on -> tryWrite(on, file, bytes)));
+    cluster.await(
+        file + " is written", () -> findServingLeader().filter(on -> tryWrite(on, file, bytes)));
   }
 
   /**
@@ -309,7 +310,7 @@ final class DatasetTestCluster implements AutoCloseable {
   }
 
   /** Removes one file, given as its {@code sha256sum} line, from {@link #expectedContents}. */
-  void forget(String line) throws IOException {
+  void removeExpectedFile(String line) throws IOException {
     Files.delete(dir.resolve("written").resolve(line.substring(line.indexOf("./"))));
   }
 
@@ -317,18 +318,20 @@ final class DatasetTestCluster implements AutoCloseable {
    * Waits until the replica on every running standby matches the leader's dataset and no standby
    * has files at the live path. Returns the dataset's contents.
    */
-  Set<String> awaitEqual() {
-    return cluster.await("all copies are as the live set", () -> serving().flatMap(this::equalTo));
+  Set<String> awaitReplicasInSync() {
+    return cluster.await(
+        "all copies are as the live set",
+        () -> findServingLeader().flatMap(this::contentsIfReplicasMatch));
   }
 
-  private Optional<Set<String>> equalTo(DaemonMember live) {
+  private Optional<Set<String>> contentsIfReplicasMatch(DaemonMember live) {
     JsonNode status = status(live);
     List<DaemonMember> others = balancers().stream().filter(each -> each != live).toList();
     if (!others.stream()
         .allMatch(
             each ->
                 status(each).path("generation").equals(status.path("generation"))
-                    && copy(status, each).path("state").asText().equals("same"))) {
+                    && replicaStatus(status, each).path("state").asText().equals("same"))) {
       return Optional.empty();
     }
     String newest = status.path("generation").asText();
@@ -351,7 +354,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * files that the test wrote.
    */
   void awaitAllWritesReplicated() {
-    assertThat(awaitEqual()).isEqualTo(expectedContents());
+    assertThat(awaitReplicasInSync()).isEqualTo(expectedContents());
   }
 
   /** Deletes the preserved dataset copies on all balancers and returns their contents. */

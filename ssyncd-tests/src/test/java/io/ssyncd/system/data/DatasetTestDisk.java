@@ -41,7 +41,7 @@ abstract class DatasetTestDisk {
   abstract void create();
 
   /** Destroys all replicas of the dataset on this host. */
-  abstract void wipe();
+  abstract void destroyReplicas();
 
   /**
    * Returns the contents of a dataset snapshot in this host's replica, or an empty set if the
@@ -82,7 +82,7 @@ abstract class DatasetTestDisk {
   }
 
   /** Runs a shell command in the root directory of this file system. */
-  final ExternalCommand.Result sh(String line) {
+  final ExternalCommand.Result runShell(String line) {
     return host.run("sh", "-ec", "cd \"$0\"; " + line, host.mountPoint().toString());
   }
 }

@@ -28,7 +28,8 @@ import java.util.stream.Stream;
 
 /**
  * Three balancers with one dataset, each with its own network namespace and btrfs file system. All
- * {@code data} settings have their defaults. Only {@link #file} and {@link #live} are thread-safe.
+ * {@code data} settings have their defaults. Only {@link #flagFile} and {@link #liveDirectory} are
+ * thread-safe.
  */
 final class DatasetTestbed {
   private static final List<String> NAMES = List.of("lb1", "lb2", "lb3");
@@ -59,7 +60,7 @@ final class DatasetTestbed {
         .awaitThat(
             "the dataset is started",
             () -> {
-              retryUntilSuccess(first, switchToMaster());
+              retryUntilSuccess(first, switchToMasterRequest());
               return DatasetTestCluster.status(first).hasNonNull("live")
                   || DatasetTestCluster.tryRequest(
                           first, DatasetTestCluster.datasetRequest("data-start"))
@@ -106,26 +107,26 @@ final class DatasetTestbed {
   }
 
   /** A flag file that the test shares with the scripts of one host. */
-  Path file(DaemonMember member, String name) {
+  Path flagFile(DaemonMember member, String name) {
     return hostDirectory(member.name()).resolve(name);
   }
 
   /** The member's live directory, as this process sees it. */
-  Path live(DaemonMember member) {
+  Path liveDirectory(DaemonMember member) {
     return disk(member).host.pathFromOutside(disk(member).livePath());
   }
 
   /** The member's {@code copies} directory, as this process sees it. */
-  Path copies(DaemonMember member) {
-    return live(member).resolveSibling("copies");
+  Path copiesDirectory(DaemonMember member) {
+    return liveDirectory(member).resolveSibling("copies");
   }
 
   /** The names in the member's {@code copies} directory. */
   List<String> copyNames(DaemonMember member) {
-    if (!Files.exists(copies(member))) {
+    if (!Files.exists(copiesDirectory(member))) {
       return List.of();
     }
-    try (Stream<Path> all = Files.list(copies(member))) {
+    try (Stream<Path> all = Files.list(copiesDirectory(member))) {
       return all.map(each -> each.getFileName().toString()).sorted().toList();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -137,14 +138,14 @@ final class DatasetTestbed {
   }
 
   /** The connected leader, if the dataset is live there and its application has been started. */
-  Optional<DaemonMember> serving() {
+  Optional<DaemonMember> findServingLeader() {
     return cluster().running().stream()
-        .filter(each -> !isolated.contains(each) && Files.exists(file(each, "running")))
-        .filter(DatasetTestbed::serves)
+        .filter(each -> !isolated.contains(each) && Files.exists(flagFile(each, "running")))
+        .filter(DatasetTestbed::isServing)
         .findFirst();
   }
 
-  private static boolean serves(DaemonMember member) {
+  private static boolean isServing(DaemonMember member) {
     JsonNode status = member.status().orElse(MissingNode.getInstance());
     JsonNode set = status.path("data").path(0);
     return status.path("state").asText().equals("INGESTING")
@@ -153,10 +154,10 @@ final class DatasetTestbed {
   }
 
   DaemonMember awaitServing() {
-    return cluster().await("the dataset is live on the leader", this::serving);
+    return cluster().await("the dataset is live on the leader", this::findServingLeader);
   }
 
-  static ObjectNode switchToMaster() {
+  static ObjectNode switchToMasterRequest() {
     return ControlCall.request("switch").put("to", "master");
   }
 
@@ -169,7 +170,7 @@ final class DatasetTestbed {
   }
 
   /** Sends a request once, without waiting for the response. */
-  static CompletableFuture<?> send(DaemonMember member, ObjectNode request) {
+  static CompletableFuture<?> sendAsync(DaemonMember member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
         () -> DatasetTestCluster.tryRequest(member, request),
         task -> new Thread(task, "request").start());
@@ -190,7 +191,7 @@ final class DatasetTestbed {
               JsonNode set = DatasetTestCluster.status(standby);
               return set.path("serving").asBoolean()
                   && (set.path("live").asText().equals(standby.name())
-                      || DatasetTestCluster.copy(set, standby)
+                      || DatasetTestCluster.replicaStatus(set, standby)
                           .path("state")
                           .asText()
                           .equals("same"));
@@ -198,34 +199,42 @@ final class DatasetTestbed {
   }
 
   /** Makes {@code data/tool} block the next btrfs command that matches, on any member. */
-  void setTrap(String momentAndPattern) throws IOException {
+  void blockNextCommand(String momentAndPattern) throws IOException {
     Files.writeString(dir.resolve("trap"), momentAndPattern + "\n");
   }
 
   /**
    * Returns the blocked member, or empty if the operation finishes without running that command.
    */
-  Optional<DaemonMember> awaitTrap(BooleanSupplier finished) throws IOException {
+  Optional<DaemonMember> awaitBlockedCommand(BooleanSupplier finished) throws IOException {
     cluster()
-        .awaitThat("a command is blocked", () -> trapped().isPresent() || finished.getAsBoolean());
+        .awaitThat(
+            "a command is blocked",
+            () -> findMemberWithBlockedCommand().isPresent() || finished.getAsBoolean());
     return Files.deleteIfExists(dir.resolve("trap"))
         ? Optional.empty()
-        : Optional.of(cluster().await("the command that took the trap is blocked", this::trapped));
+        : Optional.of(
+            cluster()
+                .await(
+                    "the command that took the trap is blocked",
+                    this::findMemberWithBlockedCommand));
   }
 
-  private Optional<DaemonMember> trapped() {
-    return cluster().members().stream().filter(each -> Files.exists(file(each, "held"))).findAny();
+  private Optional<DaemonMember> findMemberWithBlockedCommand() {
+    return cluster().members().stream()
+        .filter(each -> Files.exists(flagFile(each, "held")))
+        .findAny();
   }
 
   /** Releases any btrfs command that the test has blocked. The released command then fails. */
-  void releaseTrap() throws IOException {
+  void releaseBlockedCommand() throws IOException {
     for (DaemonMember member : cluster().members()) {
-      Files.deleteIfExists(file(member, "held"));
+      Files.deleteIfExists(flagFile(member, "held"));
     }
   }
 
   /** Reconnects and starts all members. Does not wait for them. */
-  void repair() throws IOException, InterruptedException {
+  void reconnectAndStartAll() throws IOException, InterruptedException {
     for (DaemonMember member : isolated) {
       network.reconnect(member);
     }
@@ -236,7 +245,7 @@ final class DatasetTestbed {
   void close() throws IOException, InterruptedException {
     if (cluster.isPresent()) {
       cluster().close();
-      releaseTrap();
+      releaseBlockedCommand();
     }
     disks.values().forEach(disk -> disk.host.close());
     network.close();

@@ -30,21 +30,23 @@ class MinFreeTest {
           .members()
           .forEach(
               each -> each.reconfigure("min-free = 0 %", "min-free = 40 %, keep.seconds = 10"));
-      data.begin();
+      data.startWithDataset();
       data.awaitAllWritesReplicated();
-      data.balancers().forEach(each -> data.disk(each).sh(LEAVE_A_THIRD).assertSuccess());
+      data.balancers().forEach(each -> data.disk(each).runShell(LEAVE_A_THIRD).assertSuccess());
       DaemonMember leader = data.awaitServing();
       data.cluster.awaitThat("it warns", () -> leader.hasWarning("data-full"));
-      data.disk(leader).sh("rm www/bulk").assertSuccess();
+      data.disk(leader).runShell("rm www/bulk").assertSuccess();
 
       data.retryUntilSuccess(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
-      data.retryUntilSuccess(data.other(leader), DatasetTestCluster.datasetRequest("data-pull"));
+      data.retryUntilSuccess(
+          data.otherBalancer(leader), DatasetTestCluster.datasetRequest("data-pull"));
 
       for (DaemonMember member : data.balancers()) {
         data.cluster.awaitThat(
             "no generation has the file",
-            () -> data.disk(member).sh("find . -name bulk").out().isEmpty());
-        assertThat(data.disk(member).sh("find . -name 'www@*'").out()).contains("www@ssyncd-");
+            () -> data.disk(member).runShell("find . -name bulk").out().isEmpty());
+        assertThat(data.disk(member).runShell("find . -name 'www@*'").out())
+            .contains("www@ssyncd-");
       }
       assertThat(leader.runCtl("data").exit()).isEqualTo(65);
     }

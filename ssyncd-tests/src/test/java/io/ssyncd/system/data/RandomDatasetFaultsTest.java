@@ -128,17 +128,18 @@ class RandomDatasetFaultsTest {
 
     application.beginRound(round);
     if (continuous) {
-      note("start continuous writes");
+      logEvent("start continuous writes");
       application.startBackgroundWrites();
     }
     for (Kind kind : kinds) {
-      new DatasetFaults(testbed, application, random, this::note, counts).apply(kind);
+      new DatasetFaults(testbed, application, random, this::logEvent, counts).apply(kind);
     }
     application.stopBackgroundWrites();
 
     Contents contents = converge(application);
-    contents.items().forEach((member, items) -> note(member.name() + " reports " + items));
-    ledger.check(contents.live(), contents.preserved(), kinds.stream().allMatch(k -> k.planned));
+    contents.items().forEach((member, items) -> logEvent(member.name() + " reports " + items));
+    ledger.assertNoWriteLost(
+        contents.live(), contents.preserved(), kinds.stream().allMatch(k -> k.planned));
     contents
         .copies()
         .forEach(
@@ -146,7 +147,7 @@ class RandomDatasetFaultsTest {
                 assertThat(copy).as("the copy on %s", member.name()).isEqualTo(contents.live()));
     // Preserved dataset copies that are not deleted here must survive the faults of later rounds.
     if (drop) {
-      dropAll(contents.items());
+      dropPreservedCopies(contents.items());
     }
   }
 
@@ -155,39 +156,43 @@ class RandomDatasetFaultsTest {
    * prune their old snapshots.
    */
   private Contents converge(DatasetApplication application) {
-    note("wait for all members");
-    testbed.cluster().await("all members follow the leader", this::settled);
+    logEvent("wait for all members");
+    testbed.cluster().await("all members follow the leader", this::findLeaderIfConverged);
     List<String> before = generationsOnDisk();
     application.write();
-    note("wait for replication and pruning");
+    logEvent("wait for replication and pruning");
     Contents contents =
         testbed
             .cluster()
             .await(
                 "all members have the last write and have pruned",
-                () -> testbed.serving().flatMap(this::replicate).flatMap(this::readIfPruned));
+                () ->
+                    testbed
+                        .findServingLeader()
+                        .flatMap(this::replicate)
+                        .flatMap(this::readIfPruned));
     before.removeAll(generationsOnDisk());
     counts.merge("generations pruned after recovery", before.size(), Integer::sum);
     return contents;
   }
 
   /** The leader, if both standbys hold its newest generation and have no live directory. */
-  private Optional<DaemonMember> settled() {
+  private Optional<DaemonMember> findLeaderIfConverged() {
     return testbed
-        .serving()
+        .findServingLeader()
         .filter(
             leader -> {
               String newest = DatasetTestCluster.status(leader).path("generation").asText();
-              return testbed.others(leader).stream().allMatch(each -> follows(each, newest));
+              return testbed.others(leader).stream().allMatch(each -> isInSync(each, newest));
             });
   }
 
-  private boolean follows(DaemonMember standby, String newest) {
+  private boolean isInSync(DaemonMember standby, String newest) {
     JsonNode set = DatasetTestCluster.status(standby);
     return set.path("generation").asText().equals(newest)
         && set.path("failing").isEmpty()
-        && DatasetTestCluster.copy(set, standby).path("state").asText().equals("same")
-        && !Files.exists(testbed.live(standby));
+        && DatasetTestCluster.replicaStatus(set, standby).path("state").asText().equals("same")
+        && !Files.exists(testbed.liveDirectory(standby));
   }
 
   /**
@@ -196,12 +201,12 @@ class RandomDatasetFaultsTest {
    * incremental transfers.
    */
   private Optional<String> replicate(DaemonMember leader) {
-    Optional<String> taken = snapshot(leader);
-    testbed.cluster().await("both standbys have " + taken, this::settled);
-    return snapshot(leader).filter(again -> taken.equals(Optional.of(again)));
+    Optional<String> taken = takeSnapshot(leader);
+    testbed.cluster().await("both standbys have " + taken, this::findLeaderIfConverged);
+    return takeSnapshot(leader).filter(again -> taken.equals(Optional.of(again)));
   }
 
-  private static Optional<String> snapshot(DaemonMember leader) {
+  private static Optional<String> takeSnapshot(DaemonMember leader) {
     return DatasetTestCluster.tryRequest(leader, DatasetTestCluster.datasetRequest("data-snapshot"))
         .map(result -> result.path("generation").asText());
   }
@@ -214,7 +219,9 @@ class RandomDatasetFaultsTest {
     DaemonMember leader =
         testbed
             .cluster()
-            .await("only retained generations remain", () -> settled().filter(this::allPruned));
+            .await(
+                "only retained generations remain",
+                () -> findLeaderIfConverged().filter(this::allPruned));
     JsonNode origin = DatasetTestCluster.status(leader).path("origin");
     try {
       Contents contents = read(leader, generation);
@@ -224,12 +231,12 @@ class RandomDatasetFaultsTest {
               unused ->
                   after.path("generation").asText().equals(generation)
                       && after.path("origin").equals(origin)
-                      && settled().equals(Optional.of(leader)));
+                      && findLeaderIfConverged().equals(Optional.of(leader)));
     } catch (IOException | UncheckedIOException e) {
       if (!(e instanceof NoSuchFileException || e.getCause() instanceof NoSuchFileException)) {
         throw new AssertionError("cannot read the dataset", e);
       }
-      note("a directory moved while it was read: " + e.getMessage());
+      logEvent("a directory moved while it was read: " + e.getMessage());
       return Optional.empty();
     }
   }
@@ -246,7 +253,7 @@ class RandomDatasetFaultsTest {
     Map<DaemonMember, List<String>> items = new HashMap<>();
     Set<Write> preserved = new HashSet<>();
     for (DaemonMember member : testbed.cluster().members()) {
-      Path directory = testbed.copies(member);
+      Path directory = testbed.copiesDirectory(member);
       if (member != leader) {
         copies.put(member, WriteLedger.read(directory.resolve(GENERATION_PREFIX + generation)));
       }
@@ -262,10 +269,10 @@ class RandomDatasetFaultsTest {
         }
       }
     }
-    return new Contents(WriteLedger.read(testbed.live(leader)), copies, items, preserved);
+    return new Contents(WriteLedger.read(testbed.liveDirectory(leader)), copies, items, preserved);
   }
 
-  private void dropAll(Map<DaemonMember, List<String>> items) {
+  private void dropPreservedCopies(Map<DaemonMember, List<String>> items) {
     items.forEach(
         (member, names) -> {
           for (String name : names) {
@@ -276,7 +283,7 @@ class RandomDatasetFaultsTest {
             counts.merge("preserved items dropped", 1, Integer::sum);
           }
         });
-    ledger.dropped();
+    ledger.recordPreservedCopiesDropped();
   }
 
   private List<String> generationsOn(DaemonMember member) {
@@ -294,7 +301,7 @@ class RandomDatasetFaultsTest {
     return all;
   }
 
-  private void note(String event) {
+  private void logEvent(String event) {
     history.add(LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS) + " " + event);
     log.debug("{}", event);
   }

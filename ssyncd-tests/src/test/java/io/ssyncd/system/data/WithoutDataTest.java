@@ -49,17 +49,17 @@ class WithoutDataTest {
   void witnessEnablesFailoverWithoutHoldingAReplica() throws IOException {
     DataHost.unavailableReason().ifPresent(Assumptions::abort);
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
-      data.begin();
+      data.startWithDataset();
       data.awaitAllWritesReplicated();
-      DaemonMember old = data.awaitServing();
-      data.kill(old);
+      DaemonMember oldLeader = data.awaitServing();
+      data.kill(oldLeader);
       data.write("index", 1000);
-      old.start();
+      oldLeader.start();
       data.awaitAllWritesReplicated();
 
       DaemonMember witness = data.cluster.member("w");
-      assertThat(DatasetTestCluster.status(old).path("copies")).hasSize(1);
-      assertThat(data.disk(witness).sh("ls -A").assertSuccess().out()).isEmpty();
+      assertThat(DatasetTestCluster.status(oldLeader).path("copies")).hasSize(1);
+      assertThat(data.disk(witness).runShell("ls -A").assertSuccess().out()).isEmpty();
       assertThat(ListeningSockets.of(witness.daemon().pid())).noneMatch(at -> at.endsWith(":7778"));
     }
   }

@@ -26,7 +26,7 @@ final class WriteLedger {
     }
   }
 
-  /** Writes whose fsync has returned since the last call of {@link #check}. */
+  /** Writes whose fsync has returned since the last call of {@link #assertNoWriteLost}. */
   private final Set<Write> unchecked = new LinkedHashSet<>();
 
   /**
@@ -58,7 +58,7 @@ final class WriteLedger {
     return writes;
   }
 
-  synchronized void acknowledged(Write write) {
+  synchronized void recordWrite(Write write) {
     unchecked.add(write);
   }
 
@@ -66,7 +66,7 @@ final class WriteLedger {
    * Records that the application has deleted a directory, so the writes below it are no longer
    * expected.
    */
-  synchronized void deleted(String directory) {
+  synchronized void recordDirectoryDeletion(String directory) {
     replicated.removeIf(write -> write.path().startsWith(directory + "/"));
   }
 
@@ -74,7 +74,7 @@ final class WriteLedger {
    * Records that the operator has deleted all preserved dataset copies, so their writes are no
    * longer expected.
    */
-  synchronized void dropped() {
+  synchronized void recordPreservedCopiesDropped() {
     preserved.clear();
   }
 
@@ -86,13 +86,15 @@ final class WriteLedger {
    * @param planned whether the only faults since the last call were handovers with the application
    *     stopped
    */
-  synchronized void check(Set<Write> live, Set<Write> reported, boolean planned) {
-    assertThat(missing(replicated, live)).as("replicated writes that left the live set").isEmpty();
-    assertThat(missing(missing(preserved, live), reported))
+  synchronized void assertNoWriteLost(Set<Write> live, Set<Write> reported, boolean planned) {
+    assertThat(findMissing(replicated, live))
+        .as("replicated writes that left the live set")
+        .isEmpty();
+    assertThat(findMissing(findMissing(preserved, live), reported))
         .as("preserved writes that disappeared without a drop")
         .isEmpty();
-    List<Write> notLive = missing(unchecked, live);
-    assertThat(missing(notLive, reported))
+    List<Write> notLive = findMissing(unchecked, live);
+    assertThat(findMissing(notLive, reported))
         .as("fsynced writes that are neither live nor in a reported preserved item")
         .isEmpty();
     if (planned) {
@@ -104,7 +106,7 @@ final class WriteLedger {
     unchecked.clear();
   }
 
-  static List<Write> missing(Collection<Write> expected, Set<Write> found) {
+  static List<Write> findMissing(Collection<Write> expected, Set<Write> found) {
     return expected.stream().filter(write -> !found.contains(write)).toList();
   }
 

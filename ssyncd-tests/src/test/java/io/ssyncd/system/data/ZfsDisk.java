@@ -8,7 +8,7 @@ import java.util.Set;
 final class ZfsDisk extends DatasetTestDisk {
   ZfsDisk(Path dir) {
     super(DataHost.zfs(dir, BYTES));
-    sh("zfs set atime=off tank").assertSuccess();
+    runShell("zfs set atime=off tank").assertSuccess();
   }
 
   @Override
@@ -18,24 +18,24 @@ final class ZfsDisk extends DatasetTestDisk {
 
   @Override
   void create() {
-    sh("zfs create -p tank/www/child").assertSuccess();
+    runShell("zfs create -p tank/www/child").assertSuccess();
   }
 
   @Override
-  void wipe() {
-    sh("zfs destroy -R tank/copies").assertSuccess();
+  void destroyReplicas() {
+    runShell("zfs destroy -R tank/copies").assertSuccess();
   }
 
   @Override
   Set<String> generationContents(String generation) {
-    return cloned(SET, "ssyncd-" + generation);
+    return readViaClone(SET, "ssyncd-" + generation);
   }
 
   @Override
   Set<String> preservedCopyContents(String name) {
-    sh("zfs snapshot -r tank/copies/" + name + "@look").assertSuccess();
-    Set<String> found = cloned(name, "look");
-    sh("zfs destroy -r tank/copies/" + name + "@look").assertSuccess();
+    runShell("zfs snapshot -r tank/copies/" + name + "@look").assertSuccess();
+    Set<String> found = readViaClone(name, "look");
+    runShell("zfs destroy -r tank/copies/" + name + "@look").assertSuccess();
     return found;
   }
 
@@ -43,14 +43,14 @@ final class ZfsDisk extends DatasetTestDisk {
    * Reads a snapshot through a temporary clone, because replicas are not mounted and zfs-fuse has
    * no {@code .zfs} directory.
    */
-  private Set<String> cloned(String name, String snapshot) {
-    if (sh("zfs clone tank/copies/%s@%s tank/look".formatted(name, snapshot)).exit() != 0) {
+  private Set<String> readViaClone(String name, String snapshot) {
+    if (runShell("zfs clone tank/copies/%s@%s tank/look".formatted(name, snapshot)).exit() != 0) {
       return Set.of();
     }
-    sh("zfs clone tank/copies/%s/child@%s tank/look/child".formatted(name, snapshot));
+    runShell("zfs clone tank/copies/%s/child@%s tank/look/child".formatted(name, snapshot));
     Set<String> found = contents(host.mountPoint().resolve("look"));
     // Retry, because the clone stays busy until zfs-fuse has processed the unmount.
-    sh("until zfs destroy -r tank/look; do sleep 0.05; done").assertSuccess();
+    runShell("until zfs destroy -r tank/look; do sleep 0.05; done").assertSuccess();
     return found;
   }
 

@@ -96,12 +96,12 @@ class ChangedFarmTest {
         }
         DaemonMember first = cluster.start().awaitLeader();
         DaemonMember second = cluster.followers().get(0);
-        Map<Client, String> had = sendClientRequests(pound(first));
-        cluster.awaitSessions(FARM, had.size());
+        Map<Client, String> originalBackends = sendClientRequests(pound(first));
+        cluster.awaitSessions(FARM, originalBackends.size());
 
         pound(second).configure(farm(second.host(), FarmChange::before));
         transferLeadershipTo(cluster, second);
-        assertThat(reassignedClients(had, second))
+        assertThat(reassignedClients(originalBackends, second))
             .as("pound.cfg was touched on the standby")
             .isEmpty();
 
@@ -110,13 +110,15 @@ class ChangedFarmTest {
         }
         pound(first).restartWithCurrentConfig();
         transferLeadershipTo(cluster, first);
-        assertThat(reassignedClients(had, first)).as("the standby has the changed file").isEmpty();
+        assertThat(reassignedClients(originalBackends, first))
+            .as("the standby has the changed file")
+            .isEmpty();
 
         pound(first).configure(farm(first.host(), FarmChange::before));
         pound(first).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
-            () -> reassignedClients(had, cluster.awaitLeader()).isEmpty());
+            () -> reassignedClients(originalBackends, cluster.awaitLeader()).isEmpty());
       } finally {
         pounds.values().forEach(PoundProcess::close);
       }
@@ -143,8 +145,8 @@ class ChangedFarmTest {
         DaemonMember leader = cluster.start().awaitLeader();
         DaemonMember renamed = cluster.followers().get(0);
         DaemonMember other = cluster.followers().get(1);
-        Map<Client, String> had = sendClientRequests(pound(leader));
-        cluster.awaitSessions(FARM, had.size());
+        Map<Client, String> originalBackends = sendClientRequests(pound(leader));
+        cluster.awaitSessions(FARM, originalBackends.size());
 
         pound(renamed).configure(withRenamedServices(farm(renamed.host(), FarmChange::before)));
         pound(renamed).restartWithCurrentConfig();
@@ -155,7 +157,8 @@ class ChangedFarmTest {
         leader.kill();
         cluster.awaitThat("the other leads", () -> cluster.awaitLeader() == other);
         cluster.awaitThat(
-            "all clients are where they were", () -> reassignedClients(had, other).isEmpty());
+            "all clients are where they were",
+            () -> reassignedClients(originalBackends, other).isEmpty());
       } finally {
         pounds.values().forEach(PoundProcess::close);
       }
@@ -170,12 +173,12 @@ class ChangedFarmTest {
                       new Farm.Listener(
                           at.address(),
                           at.port(),
-                          at.services().stream().map(Contract::renamed).toList()))
+                          at.services().stream().map(Contract::withRenamedService).toList()))
               .toList(),
           farm.globals());
     }
 
-    private static Farm.Service renamed(Farm.Service service) {
+    private static Farm.Service withRenamedService(Farm.Service service) {
       return new Farm.Service(
           service.name().isEmpty() ? "" : service.name() + "-new",
           service.type(),
@@ -267,10 +270,11 @@ class ChangedFarmTest {
      * Returns the clients that would lose their backend on this member although that backend is
      * still configured.
      */
-    private List<String> reassignedClients(Map<Client, String> had, DaemonMember member) {
+    private List<String> reassignedClients(
+        Map<Client, String> originalBackends, DaemonMember member) {
       Map<Client, String> now = backendsByClient(pound(member));
       List<String> moved = new ArrayList<>();
-      had.forEach(
+      originalBackends.forEach(
           (client, backend) -> {
             FarmChange change = changes(member.host()).get(client.port() - FIRST_PORT);
             if (change.keepsBackend(client.path(), backend) && !backend.equals(now.get(client))) {

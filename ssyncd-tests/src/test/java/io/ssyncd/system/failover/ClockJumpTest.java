@@ -38,9 +38,9 @@ class ClockJumpTest {
    */
   private static final String FIVE_MINUTES = "2x300";
 
-  private static final int EARLIER = 500;
+  private static final int INITIAL_SESSIONS = 500;
   private static final int CLIENTS_PER_SECOND = 100;
-  private static final int SOME = 50;
+  private static final int SESSIONS_PER_STEP = 50;
 
   @TempDir Path dir;
   private DaemonCluster cluster;
@@ -59,11 +59,11 @@ class ClockJumpTest {
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
     acknowledged.watch(cluster);
-    leader.pound("f1").generateTraffic("earlier-", EARLIER);
-    cluster.awaitSessions("f1", EARLIER);
+    leader.pound("f1").generateTraffic("earlier-", INITIAL_SESSIONS);
+    cluster.awaitSessions("f1", INITIAL_SESSIONS);
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     clients.start();
-    awaitMore();
+    awaitMoreAcknowledgedSessions();
   }
 
   @AfterEach
@@ -74,11 +74,11 @@ class ClockJumpTest {
     }
   }
 
-  private void awaitMore() {
+  private void awaitMoreAcknowledgedSessions() {
     long before = acknowledged.count(clients.keyPrefix(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
-        () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SOME);
+        () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SESSIONS_PER_STEP);
   }
 
   /** Sets the member's clock to real time plus the given offset, replacing any earlier offset. */
@@ -119,12 +119,12 @@ class ClockJumpTest {
   void leaderClockJumpLosesNoSessionsAndIsReported() {
     long term = term(leader);
     setClockOffset(leader, HOUR);
-    awaitMore();
+    awaitMoreAcknowledgedSessions();
     awaitOffset(follower, leader, HOUR);
     setClockOffset(leader, Duration.ZERO);
-    awaitMore();
+    awaitMoreAcknowledgedSessions();
     assertThat(term(leader)).isEqualTo(term);
-    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
   }
 
   @Test
@@ -134,18 +134,18 @@ class ClockJumpTest {
       DaemonMember other = member == leader ? follower : leader;
       for (Duration off : List.of(HOUR, HOUR.negated(), Duration.ZERO)) {
         setClockOffset(member, off);
-        awaitMore();
+        awaitMoreAcknowledgedSessions();
         awaitOffset(other, member, off);
       }
     }
     assertThat(term(leader)).isEqualTo(term);
-    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
   }
 
   @Test
   void memberWithClockOneHourAheadKeepsItsPoundSessions() {
     setClockOffset(leader, HOUR);
-    awaitMore();
+    awaitMoreAcknowledgedSessions();
     for (DaemonMember member : List.of(leader, follower)) {
       // Reset the other member's clock, so that only one clock is wrong at a time.
       setClockOffset(member == leader ? follower : leader, Duration.ZERO);
@@ -156,14 +156,14 @@ class ClockJumpTest {
           "the sessions in the Pound of " + member.name() + " survive its sweep",
           () -> {
             member.pound("f1").command("expire");
-            return member.pound("f1").sessions().size() >= EARLIER + SOME;
+            return member.pound("f1").sessions().size() >= INITIAL_SESSIONS + SESSIONS_PER_STEP;
           });
     }
     setClockOffset(follower, Duration.ZERO);
 
-    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(leader);
+    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
     leader.losePower();
-    DaemonMember heir = cluster.awaitLeader();
-    assertThat(heir.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
+    DaemonMember successor = cluster.awaitLeader();
+    assertThat(successor.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
   }
 }

@@ -64,39 +64,40 @@ class FencedWriteTest {
   @Test
   void deposedLeaderStopsKernelWritesAndSuccessorHasAllEntries() throws Exception {
     startWithKernelTables();
-    DaemonMember old = cluster.followers().get(0);
-    Path pipe = old.directory().resolve("tables").resolve("M");
+    DaemonMember oldLeader = cluster.followers().get(0);
+    Path pipe = oldLeader.directory().resolve("tables").resolve("M");
     ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
 
-    old.runCtl("switch", "master").assertSuccess();
-    cluster.awaitThat("the first table is written", () -> rows(old, "A") == ENTRIES);
-    assertThat(state(old)).isEqualTo("WRITING");
-    old.suspend();
-    DaemonMember heir = cluster.awaitLeader();
-    assertThat(heir).isNotSameAs(old);
-    assertThat(rows(heir, "A")).isEqualTo(ENTRIES);
-    assertThat(rows(heir, "Z")).isEqualTo(ENTRIES);
+    oldLeader.runCtl("switch", "master").assertSuccess();
+    cluster.awaitThat(
+        "the first table is written", () -> countKernelEntries(oldLeader, "A") == ENTRIES);
+    assertThat(state(oldLeader)).isEqualTo("WRITING");
+    oldLeader.suspend();
+    DaemonMember successor = cluster.awaitLeader();
+    assertThat(successor).isNotSameAs(oldLeader);
+    assertThat(countKernelEntries(successor, "A")).isEqualTo(ENTRIES);
+    assertThat(countKernelEntries(successor, "Z")).isEqualTo(ENTRIES);
 
-    old.resume();
-    cluster.awaitThat("the old leader has heard of it", () -> isFollower(old));
+    oldLeader.resume();
+    cluster.awaitThat("the old leader has heard of it", () -> isFollower(oldLeader));
     // Delete the pipe before closing it, because the daemon's next scan of the tables would block
     // on it again.
     try (OutputStream end = Files.newOutputStream(pipe, StandardOpenOption.WRITE)) {
       Files.delete(pipe);
     }
-    cluster.awaitThat("its write has ended", () -> state(old).equals("FOLLOWER"));
+    cluster.awaitThat("its write has ended", () -> state(oldLeader).equals("FOLLOWER"));
 
-    assertThat(rows(old, "Z")).isZero();
-    assertThat(old.output()).containsPattern("recent \\*: .* lost leadership");
-    assertThat(sink(old).path("lastError").asText())
+    assertThat(countKernelEntries(oldLeader, "Z")).isZero();
+    assertThat(oldLeader.output()).containsPattern("recent \\*: .* lost leadership");
+    assertThat(sinkStatus(oldLeader).path("lastError").asText())
         .matches(
             "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"
                 + " of table Z)");
 
     JsonNode report =
-        JSON.readTree(old.runCtl("-o", "json", "write", "recent").assertSuccess().out());
+        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "recent").assertSuccess().out());
     assertThat(report.path("result").asText()).isEqualTo("ok");
-    assertThat(rows(old, "Z")).isEqualTo(ENTRIES);
+    assertThat(countKernelEntries(oldLeader, "Z")).isEqualTo(ENTRIES);
     cluster.awaitCount("recent", "Z", ENTRIES);
   }
 
@@ -135,39 +136,41 @@ class FencedWriteTest {
    */
   @Test
   void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
-    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LASTING).build();
+    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LONG_TTL).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
-    DaemonMember old = cluster.followers().get(0);
-    old.pound("f1").command("stall-after " + WRITTEN);
+    DaemonMember oldLeader = cluster.followers().get(0);
+    oldLeader.pound("f1").command("stall-after " + WRITTEN);
 
-    old.runCtl("switch", "master").assertSuccess();
-    cluster.awaitThat("Pound stands still in the middle", () -> written(old) >= WRITTEN);
-    assertThat(state(old)).isEqualTo("WRITING");
-    old.suspend();
-    DaemonMember heir = cluster.awaitLeader();
-    assertThat(heir).isNotSameAs(old);
-    final List<String> all = heir.pound("f1").sessions();
+    oldLeader.runCtl("switch", "master").assertSuccess();
+    cluster.awaitThat(
+        "Pound stands still in the middle", () -> poundWriteCount(oldLeader) >= WRITTEN);
+    assertThat(state(oldLeader)).isEqualTo("WRITING");
+    oldLeader.suspend();
+    DaemonMember successor = cluster.awaitLeader();
+    assertThat(successor).isNotSameAs(oldLeader);
+    final List<String> all = successor.pound("f1").sessions();
     assertThat(all).hasSize(SESSIONS);
 
-    old.resume();
-    cluster.awaitThat("the old leader has heard of it", () -> isFollower(old));
-    cluster.awaitThat("its write has ended", () -> state(old).equals("FOLLOWER"));
-    assertThat(sink(old).path("lastError").asText()).contains(" of " + SESSIONS + " sessions were");
-    old.pound("f1").command("resume");
+    oldLeader.resume();
+    cluster.awaitThat("the old leader has heard of it", () -> isFollower(oldLeader));
+    cluster.awaitThat("its write has ended", () -> state(oldLeader).equals("FOLLOWER"));
+    assertThat(sinkStatus(oldLeader).path("lastError").asText())
+        .contains(" of " + SESSIONS + " sessions were");
+    oldLeader.pound("f1").command("resume");
 
     // Pound also applies the sessions that were still in its socket buffer when the daemon was
     // suspended.
     JsonNode report =
-        JSON.readTree(old.runCtl("-o", "json", "write", "http").assertSuccess().out());
+        JSON.readTree(oldLeader.runCtl("-o", "json", "write", "http").assertSuccess().out());
     JsonNode scope = report.path("scopes").path(0);
     assertThat(scope.path("applied").asInt()).as("left over by the old leader").isPositive();
     assertThat(scope.path("applied").asInt() + scope.path("unchanged").asInt()).isEqualTo(SESSIONS);
-    assertThat(old.pound("f1").sessions()).isEqualTo(all);
+    assertThat(oldLeader.pound("f1").sessions()).isEqualTo(all);
   }
 
-  private static long written(DaemonMember member) {
+  private static long poundWriteCount(DaemonMember member) {
     try {
       return Long.parseLong(member.pound("f1").process().stat("writes"));
     } catch (IOException e) {
@@ -175,7 +178,7 @@ class FencedWriteTest {
     }
   }
 
-  private long rows(DaemonMember member, String table) {
+  private long countKernelEntries(DaemonMember member, String table) {
     try {
       return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table)).size();
     } catch (IOException e) {
@@ -187,7 +190,7 @@ class FencedWriteTest {
     return member.status().map(status -> status.path("state").asText()).orElse("");
   }
 
-  private static JsonNode sink(DaemonMember member) {
+  private static JsonNode sinkStatus(DaemonMember member) {
     return member.status().orElseThrow().path("sinks").path(0);
   }
 

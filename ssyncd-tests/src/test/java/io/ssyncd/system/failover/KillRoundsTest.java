@@ -52,11 +52,11 @@ class KillRoundsTest extends LoadedClusterFixture {
   private void runRounds(int rounds) {
     for (int round = 1; round <= rounds; round++) {
       killLeader(startTrafficAndAwaitLeader());
-      heal();
+      restartAllAndAssertRecovery();
       killOneFollower(startTrafficAndAwaitLeader());
-      heal();
+      restartAllAndAssertRecovery();
       killBothFollowers(startTrafficAndAwaitLeader());
-      heal();
+      restartAllAndAssertRecovery();
       log.info("round {}: {} sessions acknowledged, none lost", round, acknowledged.count());
     }
     log.info("kill -9 of the leader to the first session of the next: {}", pauses);
@@ -80,10 +80,10 @@ class KillRoundsTest extends LoadedClusterFixture {
         () -> acknowledged.count(clients.keyPrefix(leader)) >= baseline + SESSIONS_PER_STEP);
   }
 
-  private void heal() {
+  private void restartAllAndAssertRecovery() {
     clients.stop();
     cluster.startPounds().start();
-    RecoveryAssertions.check(cluster, acknowledged, clients);
+    RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 
   private void killLeader(DaemonMember leader) {

@@ -31,7 +31,7 @@ class LeaderRoundsTest {
   void replicatedSessionsSurviveRepeatedLeaderKills() {
     try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build()) {
       cluster.startPounds().start();
-      Set<String> kept = new HashSet<>();
+      Set<String> replicatedSessions = new HashSet<>();
       for (int round = 0; round < ROUNDS; round++) {
         DaemonMember leader = cluster.awaitLeader();
         leader.pound("f1").generateTraffic("round-" + round + "-", SESSIONS);
@@ -41,14 +41,14 @@ class LeaderRoundsTest {
             () ->
                 leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt()
                     == leader.pound("f1").sessions().size());
-        kept.addAll(keys(leader));
+        replicatedSessions.addAll(keys(leader));
         leader.pound("f1").command("rate 2000 30 live-" + round + "-");
 
         leader.kill();
         leader.pound("f1").kill();
 
         DaemonMember successor = cluster.awaitLeader();
-        assertThat(keys(successor)).as("round %d", round).containsAll(kept);
+        assertThat(keys(successor)).as("round %d", round).containsAll(replicatedSessions);
         leader.pound("f1").start();
         leader.start();
         cluster.awaitConvergence();

@@ -61,7 +61,7 @@ class LostPoundTest {
     cluster.members().forEach(member -> member.pound("f1").kill());
     cluster.awaitThat(
         "the leader says that its Pound is away",
-        () -> leader.status().filter(s -> !connected(s)).isPresent());
+        () -> leader.status().filter(s -> !isPoundConnected(s)).isPresent());
     cluster.awaitSessions("f1", expectedSessions);
     leader.pound("f1").start();
 
@@ -105,7 +105,7 @@ class LostPoundTest {
     assertThat(leader.pound("f2").sessions()).hasSize(32);
   }
 
-  private static boolean connected(com.fasterxml.jackson.databind.JsonNode status) {
+  private static boolean isPoundConnected(com.fasterxml.jackson.databind.JsonNode status) {
     return status.path("sources").path(0).path("connected").asBoolean();
   }
 }

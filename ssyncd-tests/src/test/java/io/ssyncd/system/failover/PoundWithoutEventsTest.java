@@ -57,7 +57,7 @@ class PoundWithoutEventsTest {
     breakEventStream();
     cluster.awaitLeader();
     affectedMember.start();
-    cluster.awaitThat("it is said that the Pound is deaf", () -> warned("pound-deaf"));
+    cluster.awaitThat("it is said that the Pound is deaf", () -> hasWarning("pound-deaf"));
     cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
 
     // The simulated Pound is a single process, so status must advise a restart instead of kill -9.
@@ -70,19 +70,19 @@ class PoundWithoutEventsTest {
     affectedMember.runCtl("switch", "master", "--force").assertSuccess();
     cluster.awaitThat(
         "leadership is handed on", () -> affectedMember.output().contains("Handing leadership"));
-    DaemonMember heir = cluster.awaitLeader();
-    assertThat(heir).isNotSameAs(affectedMember);
-    heir.pound("f1").generateTraffic("after-", 10);
+    DaemonMember successor = cluster.awaitLeader();
+    assertThat(successor).isNotSameAs(affectedMember);
+    successor.pound("f1").generateTraffic("after-", 10);
     cluster.awaitSessions("f1", SESSIONS + 10);
 
     affectedMember.pound("f1").kill();
     affectedMember.pound("f1").start();
     cluster.awaitThat(
-        "the new Pound is heard", () -> !warned("pound-deaf") && !warned("not-ready"));
+        "the new Pound is heard", () -> !hasWarning("pound-deaf") && !hasWarning("not-ready"));
     affectedMember.runCtl("switch", "master").assertSuccess();
     assertThat(cluster.awaitLeader()).isSameAs(affectedMember);
     assertThat(affectedMember.pound("f1").sessions()).hasSize(SESSIONS + 10);
-    assertThat(warned("deaf-leads")).isFalse();
+    assertThat(hasWarning("deaf-leads")).isFalse();
   }
 
   /**
@@ -106,7 +106,7 @@ class PoundWithoutEventsTest {
         .orElse(false);
   }
 
-  private boolean warned(String code) {
+  private boolean hasWarning(String code) {
     return affectedMember
         .status()
         .map(status -> status.path("warnings").findValuesAsText("code").contains(code))

@@ -49,7 +49,7 @@ class ServedAloneTest {
     cluster =
         ClusterSpec.in(dir)
             .onHosts(network.hosts())
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .addConfigLine("promotion.vip = [\"" + VIP + "\"]")
             .addConfigLine("promotion.deadline = 2 s")
             // Use a long hold-down, so that its expiry cannot be what moves leadership to the VIP

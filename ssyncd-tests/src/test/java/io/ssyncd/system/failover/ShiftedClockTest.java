@@ -58,7 +58,8 @@ class ShiftedClockTest {
     cluster.shiftClock(leader, AHEAD);
     cluster.start().awaitLeader();
     cluster.awaitThat(
-        "lb1 leads", () -> leader.runCtl("switch", "master").exit() == 0 && leads(leader));
+        "lb1 leads",
+        () -> leader.runCtl("switch", "master").exit() == 0 && isIngestingLeader(leader));
     cluster.awaitLeader();
   }
 
@@ -72,7 +73,7 @@ class ShiftedClockTest {
     }
   }
 
-  private static boolean leads(DaemonMember member) {
+  private static boolean isIngestingLeader(DaemonMember member) {
     return member
         .status()
         .filter(status -> status.path("state").asText().equals("INGESTING"))

@@ -35,7 +35,7 @@ class SuspendedFollowerTest {
   @Test
   void followerCatchesUpAfterBeingSuspendedFor90Seconds() {
     try (DaemonCluster cluster =
-            ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.LASTING).build();
+            ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.LONG_TTL).build();
         AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember follower = cluster.followers().get(0);
@@ -53,7 +53,7 @@ class SuspendedFollowerTest {
 
       long resumed = System.nanoTime();
       follower.resume();
-      RecoveryAssertions.check(cluster, acknowledged, clients);
+      RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
       log.info(
           "equal {} ms after SIGCONT, with {} sessions",
           (System.nanoTime() - resumed) / 1_000_000,

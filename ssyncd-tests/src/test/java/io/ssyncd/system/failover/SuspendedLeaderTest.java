@@ -52,31 +52,31 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   }
 
   private void suspendAndResumeLeader(String stale) {
-    DaemonMember old = cluster.awaitLeader();
+    DaemonMember oldLeader = cluster.awaitLeader();
     acknowledged.watch(cluster);
     clients.start();
     cluster.awaitThat(
-        "clients acknowledged", () -> acknowledged.count(clients.keyPrefix(old)) >= 50);
+        "clients acknowledged", () -> acknowledged.count(clients.keyPrefix(oldLeader)) >= 50);
     List<DaemonMember> followers = cluster.followers();
 
     long suspended = System.nanoTime();
-    old.suspend();
+    oldLeader.suspend();
     // Stop the traffic before the socket to the suspended daemon fills up, because Pound would then
     // block too.
-    clients.stop(old);
+    clients.stop(oldLeader);
     pauses.add(suspended, awaitFirstAcknowledgedNanos(followers));
 
-    old.pound("f1").generateTraffic(stale, STALE);
-    List<String> poundOfTheOld = old.pound("f1").sessions();
-    old.resume();
+    oldLeader.pound("f1").generateTraffic(stale, STALE);
+    List<String> oldLeaderSessions = oldLeader.pound("f1").sessions();
+    oldLeader.resume();
     cluster.await(
         "the old leader follows",
-        () -> old.status().filter(s -> s.path("role").asText().equals("follower")));
+        () -> oldLeader.status().filter(s -> s.path("role").asText().equals("follower")));
 
-    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isIn(followers);
+    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isIn(followers);
     assertThat(acknowledged.count(stale)).as("sessions ingested by a deposed leader").isZero();
     // Standby sync adds the new leader's sessions to the deposed leader's Pound, but must not
     // change the existing sessions.
-    assertThat(old.pound("f1").sessions()).containsAll(poundOfTheOld);
+    assertThat(oldLeader.pound("f1").sessions()).containsAll(oldLeaderSessions);
   }
 }

@@ -38,11 +38,11 @@ record CheckAndReloadControl(Path controlDirectory) {
   /** Writes the check and reload scripts, which all hosts share. */
   static void writeScripts(Path dir, Path set) throws IOException {
     Files.createDirectory(controlMountPoint(dir));
-    program(dir.resolve("check"), CHECK.formatted(controlMountPoint(dir), set));
-    program(dir.resolve("reload"), RELOAD.formatted(controlMountPoint(dir), set, dir));
+    writeExecutable(dir.resolve("check"), CHECK.formatted(controlMountPoint(dir), set));
+    writeExecutable(dir.resolve("reload"), RELOAD.formatted(controlMountPoint(dir), set, dir));
   }
 
-  private static void program(Path file, String text) throws IOException {
+  private static void writeExecutable(Path file, String text) throws IOException {
     Files.writeString(file, text);
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
   }
@@ -65,7 +65,7 @@ record CheckAndReloadControl(Path controlDirectory) {
     }
   }
 
-  static List<String> reloads(Path dir) throws IOException {
+  static List<String> readReloadLog(Path dir) throws IOException {
     Path log = dir.resolve("reloads");
     return Files.exists(log) ? Files.readAllLines(log) : List.of();
   }
@@ -73,27 +73,27 @@ record CheckAndReloadControl(Path controlDirectory) {
   /**
    * Creates a flag file that blocks the check or reload script, or makes it fail.
    *
-   * @param what {@code hold-checks}, {@code hold-reloads}, {@code refuses} (the check fails) or
+   * @param flag {@code hold-checks}, {@code hold-reloads}, {@code refuses} (the check fails) or
    *     {@code fails} (the reload fails)
    */
-  void set(String what) throws IOException {
-    Files.writeString(controlDirectory.resolve(what), "");
+  void setFlag(String flag) throws IOException {
+    Files.writeString(controlDirectory.resolve(flag), "");
   }
 
-  void unset(String what) throws IOException {
-    Files.deleteIfExists(controlDirectory.resolve(what));
+  void clearFlag(String flag) throws IOException {
+    Files.deleteIfExists(controlDirectory.resolve(flag));
   }
 
   /** Returns whether a script is running now. The argument is {@code checks} or {@code reloads}. */
-  boolean isRunning(String what) {
-    return Files.exists(controlDirectory.resolve(what));
+  boolean isRunning(String flag) {
+    return Files.exists(controlDirectory.resolve(flag));
   }
 
   /** Unblocks the check and reload scripts so that they can finish. */
   void releaseBlockedCommands() {
     try {
-      unset("hold-checks");
-      unset("hold-reloads");
+      clearFlag("hold-checks");
+      clearFlag("hold-reloads");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

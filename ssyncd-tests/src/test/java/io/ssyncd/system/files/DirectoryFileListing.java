@@ -16,16 +16,16 @@ final class DirectoryFileListing {
   private DirectoryFileListing() {}
 
   /** Returns the contents of all regular files below the directories. */
-  static List<String> texts(Path... directories) throws IOException {
+  static List<String> readAllContents(Path... directories) throws IOException {
     List<String> texts = new ArrayList<>();
-    for (Path file : files(directories)) {
+    for (Path file : listRegularFiles(directories)) {
       texts.add(Files.readString(file, StandardCharsets.ISO_8859_1));
     }
     return texts;
   }
 
   /** Returns all regular files below the directories. */
-  static List<Path> files(Path... directories) throws IOException {
+  static List<Path> listRegularFiles(Path... directories) throws IOException {
     List<Path> all = new ArrayList<>();
     for (Path directory : directories) {
       try (Stream<Path> walk = Files.walk(directory)) {

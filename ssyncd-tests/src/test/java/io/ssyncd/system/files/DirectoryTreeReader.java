@@ -48,17 +48,17 @@ final class DirectoryTreeReader {
   }
 
   private static String describeEntry(Path path) throws IOException {
-    PosixFileAttributes its =
+    PosixFileAttributes attributes =
         Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-    if (its.isSymbolicLink()) {
+    if (attributes.isSymbolicLink()) {
       return "-> " + Files.readSymbolicLink(path);
     }
-    return (its.isDirectory() ? "directory " : hash(path) + " ")
-        + PosixFilePermissions.toString(its.permissions())
+    return (attributes.isDirectory() ? "directory " : hash(path) + " ")
+        + PosixFilePermissions.toString(attributes.permissions())
         + " "
-        + its.owner()
+        + attributes.owner()
         + " "
-        + its.group();
+        + attributes.group();
   }
 
   private static String hash(Path file) throws IOException {

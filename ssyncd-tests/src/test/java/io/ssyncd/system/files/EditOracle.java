@@ -49,7 +49,7 @@ final class EditOracle {
     this.sets = sets;
     this.members = sets.cluster.members();
     this.versionBefore =
-        history(members.get(0)).stream().mapToLong(EditOracle::number).max().orElse(0);
+        history(members.get(0)).stream().mapToLong(EditOracle::versionNumber).max().orElse(0);
   }
 
   void record(UserEdit edit) {
@@ -79,7 +79,9 @@ final class EditOracle {
 
   /** The versions that were proposed during this round, as a member knows them. */
   List<JsonNode> newVersions(DaemonMember member) throws IOException {
-    return history(member).stream().filter(version -> number(version) > versionBefore).toList();
+    return history(member).stream()
+        .filter(version -> versionNumber(version) > versionBefore)
+        .toList();
   }
 
   /** The members that warn that the check refuses their edits. */
@@ -99,28 +101,28 @@ final class EditOracle {
    * @param refused members that may have edits on top of the current version
    */
   void assertConverged(List<DaemonMember> refused) throws IOException {
-    long current = number(FileSetTestCluster.status(members.get(0)).path("current"));
-    assertAtRest(current, refused);
+    long current = versionNumber(FileSetTestCluster.status(members.get(0)).path("current"));
+    assertNoVersionInProgress(current, refused);
     List<DaemonMember> clean =
         members.stream().filter(member -> !refused.contains(member)).toList();
     assertThat(clean).as("members without refused edits").isNotEmpty();
     for (DaemonMember member : clean.subList(1, clean.size())) {
-      assertThat(sets.tree(member))
+      assertThat(sets.readTree(member))
           .as("the files of %s and %s", member.name(), clean.get(0).name())
-          .isEqualTo(sets.tree(clean.get(0)));
+          .isEqualTo(sets.readTree(clean.get(0)));
     }
     // The diff comes last because it makes the daemon rescan its files, which would hide an edit
     // that the daemon had missed.
     assertThat(diff(clean.get(0), current)).as("differences from version %d", current).isEmpty();
-    assertAtRest(current, refused);
+    assertNoVersionInProgress(current, refused);
   }
 
-  private void assertAtRest(long current, List<DaemonMember> refused) {
+  private void assertNoVersionInProgress(long current, List<DaemonMember> refused) {
     for (DaemonMember member : members) {
       JsonNode status = FileSetTestCluster.status(member);
       boolean atRest =
           status.path("coming").isNull()
-              && number(status.path("current")) == current
+              && versionNumber(status.path("current")) == current
               && (status.path("equal").asBoolean() || !refused.isEmpty());
       assertThat(atRest).as("%s is at rest at %d: %s", member.name(), current, status).isTrue();
     }
@@ -180,8 +182,8 @@ final class EditOracle {
 
   private boolean isInPlace(DaemonMember member, UserEdit edit) {
     return edit.isWrite()
-        ? sets.text(member, edit.path()).equals(edit.content() + "\n")
-        : !Files.exists(sets.files(member).resolve(edit.path()));
+        ? sets.readFile(member, edit.path()).equals(edit.content() + "\n")
+        : !Files.exists(sets.fileSetDirectory(member).resolve(edit.path()));
   }
 
   /**
@@ -191,7 +193,7 @@ final class EditOracle {
   private boolean wasInProvenVersion(DaemonMember member, UserEdit write) throws IOException {
     for (JsonNode version : newVersions(member)) {
       if (version.path("state").asText().equals("proven")) {
-        for (JsonNode file : diff(member, number(version))) {
+        for (JsonNode file : diff(member, versionNumber(version))) {
           if (file.path("path").asText().equals(write.path())
               && file.toString().contains("-" + write.content())) {
             return true;
@@ -209,10 +211,14 @@ final class EditOracle {
   private List<String> copiesOf(UserEdit write) throws IOException {
     List<String> copies = new ArrayList<>();
     for (DaemonMember member : members) {
-      Path aside = sets.files(member).resolve(".ssyncd/aside");
-      for (Path copy : Files.exists(aside) ? DirectoryFileListing.files(aside) : List.<Path>of()) {
+      Path conflictDirectory = sets.fileSetDirectory(member).resolve(".ssyncd/aside");
+      for (Path copy :
+          Files.exists(conflictDirectory)
+              ? DirectoryFileListing.listRegularFiles(conflictDirectory)
+              : List.<Path>of()) {
         if (Files.readString(copy).equals(write.content() + "\n")) {
-          copies.add(sets.path().resolve(sets.files(member).relativize(copy)).toString());
+          copies.add(
+              sets.path().resolve(sets.fileSetDirectory(member).relativize(copy)).toString());
         }
       }
     }
@@ -241,26 +247,27 @@ final class EditOracle {
   }
 
   private static List<JsonNode> history(DaemonMember member) throws IOException {
-    JsonNode versions = ask(member, request("files-history")).path("versions");
+    JsonNode versions = sendExpectingSuccess(member, request("files-history")).path("versions");
     return StreamSupport.stream(versions.spliterator(), false).toList();
   }
 
   private static JsonNode diff(DaemonMember member, long version) throws IOException {
     ObjectNode request = request("files-diff").put("of", Long.toString(version));
-    return ask(member, request.put("reveal", true)).required("files");
+    return sendExpectingSuccess(member, request.put("reveal", true)).required("files");
   }
 
-  static ObjectNode request(String verb) {
-    return ControlCall.request(verb).put("set", FileSetTestCluster.SET);
+  static ObjectNode request(String command) {
+    return ControlCall.request(command).put("set", FileSetTestCluster.SET);
   }
 
-  private static JsonNode ask(DaemonMember member, ObjectNode request) throws IOException {
+  private static JsonNode sendExpectingSuccess(DaemonMember member, ObjectNode request)
+      throws IOException {
     ControlCall.Reply reply = member.sendRequest(request);
     assertThat(reply.error()).as("the error of %s on %s", request, member.name()).isNull();
     return reply.result();
   }
 
-  private static long number(JsonNode version) {
+  private static long versionNumber(JsonNode version) {
     return version.path("number").asLong();
   }
 }

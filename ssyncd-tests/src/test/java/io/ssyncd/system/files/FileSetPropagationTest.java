@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetPropagationTest {
   private static final int REFUSED = 65;
-  private static final int NOT_NOW = 75;
+  private static final int EXIT_TEMPORARY_FAILURE = 75;
   private static final int MANY = 4_000;
 
   @TempDir static Path dir;
@@ -42,7 +42,7 @@ class FileSetPropagationTest {
     sets = FileSetTestCluster.start(dir);
     members = sets.cluster.members();
     sets.edit(members.get(0), "main", "first");
-    sets.write(members.get(0), "--note", "first").assertSuccess();
+    sets.publish(members.get(0), "--note", "first").assertSuccess();
     sets.awaitEverywhere("main", "first");
   }
 
@@ -59,7 +59,7 @@ class FileSetPropagationTest {
    */
   private static JsonNode newestVersion() {
     JsonNode history =
-        FileSetTestCluster.json(
+        FileSetTestCluster.parseJsonOutput(
             members.get(0).runCtl("-o", "json", "files", "history", FileSetTestCluster.SET));
     return history.path("versions").path(0);
   }
@@ -83,12 +83,13 @@ class FileSetPropagationTest {
   @Test
   void replicatesOwnersModesAndSymlinksButIgnoresTimestampChanges() throws Exception {
     DaemonMember author = members.get(1);
-    Path keys = Files.createDirectory(sets.files(author).resolve("keys"));
+    Path keys = Files.createDirectory(sets.fileSetDirectory(author).resolve("keys"));
     Path key = Files.writeString(keys.resolve("shop.pem"), "secret");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
     Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));
     ExternalCommand.run(List.of("chown", "nobody:daemon", key.toString())).assertSuccess();
-    Files.createSymbolicLink(sets.files(author).resolve("link"), Path.of("keys/shop.pem"));
+    Files.createSymbolicLink(
+        sets.fileSetDirectory(author).resolve("link"), Path.of("keys/shop.pem"));
     sets.edit(author, "main", "with keys");
 
     SortedMap<String, String> tree = sets.awaitEverywhere("main", "with keys");
@@ -98,7 +99,10 @@ class FileSetPropagationTest {
     assertThat(tree).containsEntry("link", "-> keys/shop.pem");
     JsonNode before = newestVersion();
     ExternalCommand.run(List.of("touch", key.toString())).assertSuccess();
-    assertThat(FileSetTestCluster.json(sets.write(author).assertSuccess()).path("result").asText())
+    assertThat(
+            FileSetTestCluster.parseJsonOutput(sets.publish(author).assertSuccess())
+                .path("result")
+                .asText())
         .isEqualTo("unchanged");
     assertThat(newestVersion()).isEqualTo(before);
   }
@@ -108,8 +112,10 @@ class FileSetPropagationTest {
     DaemonMember author = members.get(2);
     sets.edit(author, "short-lived", "x");
     sets.awaitEverywhere("short-lived", "x");
-    Path own = Files.writeString(sets.files(members.get(0)).resolve("noted.swp~"), "an editor's");
-    Files.delete(sets.files(author).resolve("short-lived"));
+    Path own =
+        Files.writeString(
+            sets.fileSetDirectory(members.get(0)).resolve("noted.swp~"), "an editor's");
+    Files.delete(sets.fileSetDirectory(author).resolve("short-lived"));
     sets.edit(author, "main", "without it");
 
     assertThat(sets.awaitEverywhereIgnoring("noted.swp~", "main", "without it"))
@@ -125,7 +131,7 @@ class FileSetPropagationTest {
   @Test
   void checkCommandSeesNewFilesAtTheirLivePath() throws Exception {
     DaemonMember author = members.get(0);
-    Files.writeString(sets.files(author).resolve("new"), "the right one");
+    Files.writeString(sets.fileSetDirectory(author).resolve("new"), "the right one");
     sets.edit(author, "names", sets.path().resolve("new").toString());
     sets.awaitEverywhere("new", "the right one");
 
@@ -133,17 +139,18 @@ class FileSetPropagationTest {
     Path elsewhere = Files.createDirectory(dir.resolve("elsewhere"));
     Files.writeString(elsewhere.resolve("main"), "x");
     Files.writeString(elsewhere.resolve("names"), sets.path().resolve("none").toString());
-    ExternalCommand.Result refused = sets.write(author, "--force", "--from", elsewhere.toString());
+    ExternalCommand.Result refused =
+        sets.publish(author, "--force", "--from", elsewhere.toString());
     assertThat(refused.exit()).isEqualTo(REFUSED);
     assertThat(refused.out()).contains("it names nothing right");
     assertThat(newestVersion()).as("its own host refused it").isEqualTo(before);
-    assertThat(sets.text(author, "new")).isEqualTo("the right one");
+    assertThat(sets.readFile(author, "new")).isEqualTo("the right one");
   }
 
   @Test
   void fileOpenForWritingIsPublishedOnlyAfterItIsClosed() throws Exception {
     DaemonMember author = members.get(0);
-    Path file = sets.files(author).resolve("slow");
+    Path file = sets.fileSetDirectory(author).resolve("slow");
     Path go = dir.resolve("go");
     Process writer =
         new ProcessBuilder(
@@ -156,11 +163,12 @@ class FileSetPropagationTest {
                 go.toString())
             .start();
     try {
-      sets.cluster.awaitThat("half is written", () -> sets.text(author, "slow").equals("half"));
-      ExternalCommand.Result now = sets.write(author);
-      assertThat(now.exit()).as("%s", now).isEqualTo(NOT_NOW);
+      sets.cluster.awaitThat("half is written", () -> sets.readFile(author, "slow").equals("half"));
+      ExternalCommand.Result now = sets.publish(author);
+      assertThat(now.exit()).as("%s", now).isEqualTo(EXIT_TEMPORARY_FAILURE);
       assertThat(now.out()).contains("slow");
-      assertThat(members.subList(1, 3)).noneMatch(other -> sets.text(other, "slow").equals("half"));
+      assertThat(members.subList(1, 3))
+          .noneMatch(other -> sets.readFile(other, "slow").equals("half"));
     } finally {
       Files.createFile(go);
       writer.waitFor();
@@ -175,7 +183,7 @@ class FileSetPropagationTest {
   @Test
   void noChangeIsLostWhenTheInotifyQueueOverflows() throws Exception {
     DaemonMember author = members.get(1);
-    Path many = Files.createDirectory(sets.files(author).resolve("many"));
+    Path many = Files.createDirectory(sets.fileSetDirectory(author).resolve("many"));
     sets.edit(author, "main", "before the flood");
     // The daemon now watches the new directory. Suspend the daemon so that its event queue
     // overflows.
@@ -198,33 +206,34 @@ class FileSetPropagationTest {
     SortedMap<String, String> tree = sets.awaitEverywhere("main", "after the flood");
 
     assertThat(tree.keySet().stream().filter(file -> file.startsWith("many/"))).hasSize(MANY / 2);
-    assertThat(tree).isEqualTo(DirectoryTreeReader.read(sets.files(author)));
+    assertThat(tree).isEqualTo(DirectoryTreeReader.read(sets.fileSetDirectory(author)));
   }
 
   @Test
   void rejectsEscapingSymlinksAndOwnersUnknownToOtherMembers() throws Exception {
     DaemonMember author = members.get(2);
-    SortedMap<String, String> before = sets.tree(members.get(0));
-    Path out = sets.files(author).resolve("out");
+    SortedMap<String, String> before = sets.readTree(members.get(0));
+    Path out = sets.fileSetDirectory(author).resolve("out");
     assertPublishRejected(author, Files.createSymbolicLink(out, Path.of("/etc")), "out");
     assertPublishRejected(author, Files.createSymbolicLink(out, Path.of("../../../x")), "out");
     Path users = Path.of("/etc/passwd");
     String one = "deploy:x:54321:54321::/:/bin/false\n";
     Path own = Files.writeString(dir.resolve("passwd"), Files.readString(users) + one);
     sets.bindMountOn(author, own, users);
-    Path strangers = Files.writeString(sets.files(author).resolve("strangers"), "x");
-    ExternalCommand.run(List.of("chown", "54321", strangers.toString())).assertSuccess();
-    assertPublishRejected(author, strangers, "deploy");
-    assertThat(sets.tree(members.get(0))).isEqualTo(before);
+    Path fileWithUnknownOwner =
+        Files.writeString(sets.fileSetDirectory(author).resolve("strangers"), "x");
+    ExternalCommand.run(List.of("chown", "54321", fileWithUnknownOwner.toString())).assertSuccess();
+    assertPublishRejected(author, fileWithUnknownOwner, "deploy");
+    assertThat(sets.readTree(members.get(0))).isEqualTo(before);
     sets.edit(author, "main", "none of that");
     sets.awaitEverywhere("main", "none of that");
   }
 
   private static void assertPublishRejected(DaemonMember author, Path file, String named)
       throws IOException {
-    ExternalCommand.Result answer = sets.write(author);
-    assertThat(answer.exit()).as("%s", answer).isEqualTo(REFUSED);
-    assertThat(answer.out()).contains(named);
+    ExternalCommand.Result result = sets.publish(author);
+    assertThat(result.exit()).as("%s", result).isEqualTo(REFUSED);
+    assertThat(result.out()).contains(named);
     Files.delete(file);
   }
 }

@@ -39,7 +39,7 @@ class FileSetRecoveryTest {
     members = sets.cluster.members();
     sets.edit(members.get(0), "main", "first");
     sets.edit(members.get(0), "kept", "as it was");
-    sets.write(members.get(0)).assertSuccess();
+    sets.publish(members.get(0)).assertSuccess();
     sets.awaitEverywhere("main", "first");
   }
 
@@ -57,7 +57,8 @@ class FileSetRecoveryTest {
   @Test
   void editIsPublishedAfterDeploymentDeletesTheMetadataDirectory() throws Exception {
     DaemonMember author = members.get(0);
-    ExternalCommand.run(List.of("rm", "-r", sets.files(author).resolve(".ssyncd").toString()))
+    ExternalCommand.run(
+            List.of("rm", "-r", sets.fileSetDirectory(author).resolve(".ssyncd").toString()))
         .assertSuccess();
     sets.edit(author, "main", "deployed");
     assertThat(sets.awaitEverywhere("main", "deployed")).containsKey("kept");
@@ -74,10 +75,10 @@ class FileSetRecoveryTest {
       ExternalCommand.run(List.of("sh", "-c", loss + " || " + loss, blobs.toString()))
           .assertSuccess();
     }
-    sets.gate(members.get(1)).set("fails");
+    sets.scriptControl(members.get(1)).setFlag("fails");
     sets.edit(author, "main", "bad");
-    sets.cluster.awaitThat("it is taken back", () -> sets.text(author, "main").equals("good"));
-    sets.gate(members.get(1)).unset("fails");
+    sets.cluster.awaitThat("it is taken back", () -> sets.readFile(author, "main").equals("good"));
+    sets.scriptControl(members.get(1)).clearFlag("fails");
 
     sets.edit(author, "main", "better");
     assertThat(sets.awaitEverywhere("main", "better")).containsKey("kept");
@@ -91,18 +92,21 @@ class FileSetRecoveryTest {
     DaemonMember first = members.get(0);
     sets.edit(first, "main", "before");
     sets.awaitEverywhere("main", "before");
-    sets.gate(members.get(2)).set("refuses");
+    sets.scriptControl(members.get(2)).setFlag("refuses");
     sets.edit(first, "main", "wanted");
     sets.cluster.awaitThat("it is refused", () -> first.hasWarning("files-unpublished"));
     sets.edit(first, "main", "before");
     sets.cluster.awaitThat("it is undone", () -> !first.hasWarning("files-unpublished"));
-    sets.gate(members.get(2)).unset("refuses");
+    sets.scriptControl(members.get(2)).clearFlag("refuses");
 
     sets.edit(members.get(1), "main", "wanted");
     sets.awaitEverywhere("main", "wanted");
-    assertThat(FileSetTestCluster.json(sets.write(first).assertSuccess()).path("result").asText())
+    assertThat(
+            FileSetTestCluster.parseJsonOutput(sets.publish(first).assertSuccess())
+                .path("result")
+                .asText())
         .isEqualTo("unchanged");
-    assertThat(members).allMatch(member -> sets.text(member, "main").equals("wanted"));
+    assertThat(members).allMatch(member -> sets.readFile(member, "main").equals("wanted"));
   }
 
   @Test
@@ -110,15 +114,15 @@ class FileSetRecoveryTest {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "right");
     sets.awaitEverywhere("main", "right");
-    sets.gate(members.get(2)).set("refuses");
+    sets.scriptControl(members.get(2)).setFlag("refuses");
     sets.edit(author, "main", "wrong");
     sets.cluster.awaitThat("it is refused", () -> author.hasWarning("files-unpublished"));
-    sets.gate(members.get(2)).unset("refuses");
+    sets.scriptControl(members.get(2)).clearFlag("refuses");
     Path copy = Files.createDirectory(dir.resolve("copy"));
     Files.writeString(copy.resolve("main"), "right");
     Files.writeString(copy.resolve("kept"), "as it was");
 
-    sets.write(author, "--from", copy.toString()).assertSuccess();
+    sets.publish(author, "--from", copy.toString()).assertSuccess();
 
     sets.awaitEverywhere("main", "right");
     sets.cluster.awaitThat("nothing is left", () -> !author.hasWarning("files-unpublished"));
@@ -132,12 +136,12 @@ class FileSetRecoveryTest {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("main"), "for all");
     Files.writeString(from.resolve("kept"), "as it was");
-    String file = sets.files(members.get(1)).resolve("main").toString();
+    String file = sets.fileSetDirectory(members.get(1)).resolve("main").toString();
     assumeTrue(
         ExternalCommand.run(List.of("chattr", "+i", file)).exit() == 0, "ext4 has such a flag");
     ExternalCommand.Result back;
     try {
-      back = sets.write(author, "--from", from.toString());
+      back = sets.publish(author, "--from", from.toString());
     } finally {
       ExternalCommand.run(List.of("chattr", "-i", file)).assertSuccess();
     }

@@ -47,7 +47,7 @@ final class FileSetTestCluster implements AutoCloseable {
 
   /** Starts a cluster of three balancers whose file set has no version yet. */
   static FileSetTestCluster start(Path dir, String... fileSetSettings) throws Exception {
-    return of(dir, List.of("lb1", "lb2", "lb3"), fileSetSettings);
+    return startWithMembers(dir, List.of("lb1", "lb2", "lb3"), fileSetSettings);
   }
 
   /**
@@ -55,17 +55,17 @@ final class FileSetTestCluster implements AutoCloseable {
    *
    * @param names the member names; names that begin with "w" denote witnesses
    */
-  static FileSetTestCluster of(Path dir, List<String> names, String... fileSetSettings)
-      throws Exception {
-    return of(dir, names, true, fileSetSettings);
+  static FileSetTestCluster startWithMembers(
+      Path dir, List<String> names, String... fileSetSettings) throws Exception {
+    return startWithMembers(dir, names, true, fileSetSettings);
   }
 
   /** Starts a cluster that has no VIP, so that {@code status} can exit with 0 under any leader. */
-  static FileSetTestCluster withoutVip(Path dir) throws Exception {
-    return of(dir, List.of("lb1", "lb2", "lb3"), false);
+  static FileSetTestCluster startWithoutVip(Path dir) throws Exception {
+    return startWithMembers(dir, List.of("lb1", "lb2", "lb3"), false);
   }
 
-  private static FileSetTestCluster of(
+  private static FileSetTestCluster startWithMembers(
       Path dir, List<String> names, boolean vip, String... fileSetSettings) throws Exception {
     Path path = Files.createDirectory(dir.resolve(SET));
     CheckAndReloadControl.writeScripts(dir, path);
@@ -139,7 +139,7 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   /** Returns the control for the member's check and reload scripts. */
-  CheckAndReloadControl gate(DaemonMember member) {
+  CheckAndReloadControl scriptControl(DaemonMember member) {
     return new CheckAndReloadControl(CheckAndReloadControl.controlDirectoryOf(dir, member.name()));
   }
 
@@ -147,8 +147,8 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns one line for each successful reload, in order, with the member's name and the contents
    * of its file {@code main}.
    */
-  List<String> reloads() throws IOException {
-    return CheckAndReloadControl.reloads(dir);
+  List<String> readReloadLog() throws IOException {
+    return CheckAndReloadControl.readReloadLog(dir);
   }
 
   /** Adds the VIP to the member's network namespace. */
@@ -168,7 +168,7 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   /** Returns the member's private file set directory, as seen by the test process. */
-  Path files(DaemonMember member) {
+  Path fileSetDirectory(DaemonMember member) {
     return dir.resolve(member.name() + "." + SET);
   }
 
@@ -179,10 +179,10 @@ final class FileSetTestCluster implements AutoCloseable {
 
   /** Replaces a file by writing a temporary file and renaming it, as an editor does. */
   void edit(DaemonMember member, String file, String text) throws IOException {
-    Path whole = Files.writeString(files(member).resolve(".#" + file), text);
+    Path temporary = Files.writeString(fileSetDirectory(member).resolve(".#" + file), text);
     Files.move(
-        whole,
-        files(member).resolve(file),
+        temporary,
+        fileSetDirectory(member).resolve(file),
         StandardCopyOption.ATOMIC_MOVE,
         StandardCopyOption.REPLACE_EXISTING);
   }
@@ -190,7 +190,7 @@ final class FileSetTestCluster implements AutoCloseable {
   /**
    * Publishes the member's files with {@code ssyncdctl files write} and the given extra arguments.
    */
-  ExternalCommand.Result write(DaemonMember member, String... more) {
+  ExternalCommand.Result publish(DaemonMember member, String... more) {
     List<String> words = new ArrayList<>(List.of("-o", "json", "files", "write", SET));
     words.addAll(List.of(more));
     return member.runCtl(words.toArray(String[]::new));
@@ -200,9 +200,9 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns the type, mode, owner and content hash of each entry in the member's file set,
    * excluding {@code .ssyncd}.
    */
-  SortedMap<String, String> tree(DaemonMember member) {
+  SortedMap<String, String> readTree(DaemonMember member) {
     try {
-      return DirectoryTreeReader.read(files(member));
+      return DirectoryTreeReader.read(fileSetDirectory(member));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -222,11 +222,11 @@ final class FileSetTestCluster implements AutoCloseable {
         file + " is " + text + " on all members, which are equal",
         () -> {
           List<DaemonMember> running = runningBalancers();
-          return running.stream().allMatch(member -> text.equals(text(member, file)))
-              && running.stream().map(each -> without(other, each)).distinct().count() == 1
+          return running.stream().allMatch(member -> text.equals(readFile(member, file)))
+              && running.stream().map(each -> readTreeWithout(other, each)).distinct().count() == 1
               && running.stream().allMatch(FileSetTestCluster::isQuiescent);
         });
-    return without(other, runningBalancers().get(0));
+    return readTreeWithout(other, runningBalancers().get(0));
   }
 
   /**
@@ -240,12 +240,14 @@ final class FileSetTestCluster implements AutoCloseable {
 
   /** Returns the contents of the member's conflict copies. */
   List<String> conflictCopyTexts(DaemonMember member) throws IOException {
-    Path aside = files(member).resolve(".ssyncd/aside");
-    return Files.exists(aside) ? DirectoryFileListing.texts(aside) : List.of();
+    Path conflictDirectory = fileSetDirectory(member).resolve(".ssyncd/aside");
+    return Files.exists(conflictDirectory)
+        ? DirectoryFileListing.readAllContents(conflictDirectory)
+        : List.of();
   }
 
-  private SortedMap<String, String> without(String file, DaemonMember member) {
-    SortedMap<String, String> tree = tree(member);
+  private SortedMap<String, String> readTreeWithout(String file, DaemonMember member) {
+    SortedMap<String, String> tree = readTree(member);
     tree.remove(file);
     return tree;
   }
@@ -258,9 +260,9 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns the contents of a file in the member's file set, or an empty string if the file is
    * missing.
    */
-  String text(DaemonMember member, String file) {
+  String readFile(DaemonMember member, String file) {
     try {
-      Path there = files(member).resolve(file);
+      Path there = fileSetDirectory(member).resolve(file);
       return Files.exists(there) ? Files.readString(there) : "";
     } catch (IOException e) {
       return ""; // The file was deleted after the existence check.
@@ -283,18 +285,18 @@ final class FileSetTestCluster implements AutoCloseable {
     }
   }
 
-  static JsonNode json(ExternalCommand.Result answer) {
+  static JsonNode parseJsonOutput(ExternalCommand.Result result) {
     try {
-      assertThat(answer.out()).as("%s", answer).startsWith("{");
-      return JSON.readTree(answer.out());
+      assertThat(result.out()).as("%s", result).startsWith("{");
+      return JSON.readTree(result.out());
     } catch (IOException e) {
-      throw new AssertionError(answer.toString(), e);
+      throw new AssertionError(result.toString(), e);
     }
   }
 
   @Override
   public void close() throws IOException, InterruptedException {
-    cluster.members().forEach(member -> gate(member).releaseBlockedCommands());
+    cluster.members().forEach(member -> scriptControl(member).releaseBlockedCommands());
     cluster.close();
     network.close();
   }

@@ -53,11 +53,11 @@ class FilesAgreeTest {
   }
 
   @BeforeEach
-  void write(TestInfo test) throws Exception {
+  void publishInitialVersion(TestInfo test) throws Exception {
     first = "before " + test.getDisplayName();
     second = "after " + test.getDisplayName();
     sets.edit(members.get(0), "main", first);
-    sets.write(members.get(0)).assertSuccess();
+    sets.publish(members.get(0)).assertSuccess();
     sets.awaitEverywhere("main", first);
   }
 
@@ -84,29 +84,30 @@ class FilesAgreeTest {
    */
   @Test
   void versionRejectedByOneMemberChangesNoFileOnAnyMember() throws Exception {
-    sets.gate(members.get(2)).set("refuses");
+    sets.scriptControl(members.get(2)).setFlag("refuses");
 
-    ExternalCommand.Result refused = sets.write(members.get(0), "--from", createSourceDirectory());
+    ExternalCommand.Result refused =
+        sets.publish(members.get(0), "--from", createSourceDirectory());
 
     assertThat(refused.exit()).isEqualTo(REFUSED);
     assertThat(refused.out()).contains("lb3", "this host does not want it");
-    assertThat(members).allMatch(member -> sets.text(member, "main").equals(first));
-    assertThat(sets.reloads()).noneMatch(line -> line.endsWith(second));
+    assertThat(members).allMatch(member -> sets.readFile(member, "main").equals(first));
+    assertThat(sets.readReloadLog()).noneMatch(line -> line.endsWith(second));
 
-    sets.gate(members.get(2)).unset("refuses");
-    sets.write(members.get(0), "--from", createSourceDirectory()).assertSuccess();
+    sets.scriptControl(members.get(2)).clearFlag("refuses");
+    sets.publish(members.get(0), "--from", createSourceDirectory()).assertSuccess();
     sets.awaitEverywhere("main", second);
   }
 
   @Test
   void dryRunRunsTheCheckOnAllMembersAndChangesNoFile() throws Exception {
     String from = createSourceDirectory();
-    ExternalCommand.Result dry = sets.write(members.get(0), "--dry-run", "--from", from);
+    ExternalCommand.Result dry = sets.publish(members.get(0), "--dry-run", "--from", from);
     assertThat(dry.assertSuccess().out()).contains("\"result\":\"dry-run\"");
-    sets.gate(members.get(1)).set("refuses");
-    assertThat(sets.write(members.get(0), "--dry-run", "--from", from).exit()).isEqualTo(REFUSED);
-    sets.gate(members.get(1)).unset("refuses");
-    assertThat(members).allMatch(member -> sets.text(member, "main").equals(first));
+    sets.scriptControl(members.get(1)).setFlag("refuses");
+    assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exit()).isEqualTo(REFUSED);
+    sets.scriptControl(members.get(1)).clearFlag("refuses");
+    assertThat(members).allMatch(member -> sets.readFile(member, "main").equals(first));
   }
 
   @Test
@@ -124,7 +125,7 @@ class FilesAgreeTest {
    */
   private List<String> membersThatReloaded(String text) {
     try {
-      return sets.reloads().stream()
+      return sets.readReloadLog().stream()
           .filter(line -> line.endsWith(" " + text))
           .map(line -> line.substring(0, line.indexOf(' ')))
           .toList();
@@ -141,28 +142,30 @@ class FilesAgreeTest {
   void failedReloadRollsBackAllMembersBeforeTheVipHolderReloads() throws Exception {
     DaemonMember one = members.get(0);
     DaemonMember other = members.get(1);
-    sets.gate(one).set("hold-reloads");
-    sets.gate(other).set("hold-reloads");
+    sets.scriptControl(one).setFlag("hold-reloads");
+    sets.scriptControl(other).setFlag("hold-reloads");
     CompletableFuture<ExternalCommand.Result> written =
         CompletableFuture.supplyAsync(
             () -> {
               try {
-                return sets.write(one, "--from", createSourceDirectory());
+                return sets.publish(one, "--from", createSourceDirectory());
               } catch (Exception e) {
                 throw new IllegalStateException(e);
               }
             });
     sets.cluster.awaitThat(
         "one reloads",
-        () -> sets.gate(one).isRunning("reloads") || sets.gate(other).isRunning("reloads"));
-    sets.gate(sets.gate(one).isRunning("reloads") ? other : one).set("fails");
-    sets.gate(one).releaseBlockedCommands();
-    sets.gate(other).releaseBlockedCommands();
+        () ->
+            sets.scriptControl(one).isRunning("reloads")
+                || sets.scriptControl(other).isRunning("reloads"));
+    sets.scriptControl(sets.scriptControl(one).isRunning("reloads") ? other : one).setFlag("fails");
+    sets.scriptControl(one).releaseBlockedCommands();
+    sets.scriptControl(other).releaseBlockedCommands();
 
     assertThat(written.join().exit()).isEqualTo(REFUSED);
     assertThat(written.join().out()).contains("\"back\"", "the service does not come up");
-    sets.gate(one).unset("fails");
-    sets.gate(other).unset("fails");
+    sets.scriptControl(one).clearFlag("fails");
+    sets.scriptControl(other).clearFlag("fails");
     sets.awaitEverywhere("main", first);
     assertThat(membersThatReloaded(second)).hasSize(1).doesNotContain(vipHolder.name());
     String again = membersThatReloaded(second).get(0);
@@ -172,7 +175,7 @@ class FilesAgreeTest {
 
   private String lastReloadOf(String member) {
     try {
-      return sets.reloads().stream()
+      return sets.readReloadLog().stream()
           .filter(line -> line.startsWith(member + " "))
           .reduce("", (one, next) -> next);
     } catch (IOException e) {
@@ -186,22 +189,22 @@ class FilesAgreeTest {
    */
   @Test
   void concurrentEditsOfOneFileKeepTheLosingEditAsConflictCopy() throws Exception {
-    sets.gate(members.get(0)).set("hold-checks");
-    sets.gate(members.get(1)).set("hold-checks");
+    sets.scriptControl(members.get(0)).setFlag("hold-checks");
+    sets.scriptControl(members.get(1)).setFlag("hold-checks");
     sets.edit(members.get(0), "main", "of lb1");
     sets.edit(members.get(1), "main", "of lb2");
     sets.cluster.awaitThat(
         "both are about to publish",
         () ->
-            sets.gate(members.get(0)).isRunning("checks")
-                && sets.gate(members.get(1)).isRunning("checks"));
-    sets.gate(members.get(0)).releaseBlockedCommands();
-    sets.gate(members.get(1)).releaseBlockedCommands();
+            sets.scriptControl(members.get(0)).isRunning("checks")
+                && sets.scriptControl(members.get(1)).isRunning("checks"));
+    sets.scriptControl(members.get(0)).releaseBlockedCommands();
+    sets.scriptControl(members.get(1)).releaseBlockedCommands();
 
     sets.cluster.awaitThat(
-        "all have the same", () -> members.stream().map(sets::tree).distinct().count() == 1);
+        "all have the same", () -> members.stream().map(sets::readTree).distinct().count() == 1);
 
-    String won = sets.text(members.get(0), "main");
+    String won = sets.readFile(members.get(0), "main");
     assertThat(won).isIn("of lb1", "of lb2");
     DaemonMember loser = members.get(won.equals("of lb1") ? 1 : 0);
     sets.awaitEverywhere("main", won);
@@ -228,13 +231,13 @@ class FilesAgreeTest {
   void editsOfDifferentFilesOnTwoMembersBothGoLive() throws Exception {
     List<DaemonMember> authors = members.subList(0, 2);
     for (DaemonMember author : authors) {
-      sets.gate(author).set("hold-checks");
+      sets.scriptControl(author).setFlag("hold-checks");
       sets.edit(author, author.name() + ".pem", second);
     }
     sets.cluster.awaitThat(
         "both are about to publish",
-        () -> authors.stream().allMatch(author -> sets.gate(author).isRunning("checks")));
-    authors.forEach(author -> sets.gate(author).releaseBlockedCommands());
+        () -> authors.stream().allMatch(author -> sets.scriptControl(author).isRunning("checks")));
+    authors.forEach(author -> sets.scriptControl(author).releaseBlockedCommands());
 
     for (DaemonMember author : authors) {
       sets.awaitEverywhere(author.name() + ".pem", second);
@@ -243,7 +246,7 @@ class FilesAgreeTest {
 
     // The other tests replace the set with a directory that has only "main".
     for (DaemonMember author : authors) {
-      Files.delete(sets.files(author).resolve(author.name() + ".pem"));
+      Files.delete(sets.fileSetDirectory(author).resolve(author.name() + ".pem"));
       sets.awaitEverywhere(author.name() + ".pem", "");
     }
   }
@@ -256,16 +259,17 @@ class FilesAgreeTest {
   void successiveEditsAppliedOnSeveralMembersCauseNoConflict() throws Exception {
     DaemonMember author = members.get(0);
     DaemonMember ahead = members.get(1);
-    sets.gate(ahead).set("hold-checks");
+    sets.scriptControl(ahead).setFlag("hold-checks");
     sets.edit(ahead, "main", "step 1");
-    sets.cluster.awaitThat("it has seen the step", () -> sets.gate(ahead).isRunning("checks"));
+    sets.cluster.awaitThat(
+        "it has seen the step", () -> sets.scriptControl(ahead).isRunning("checks"));
     sets.edit(author, "main", "step 1");
     sets.edit(members.get(2), "main", "step 1");
     sets.cluster.awaitThat(
         "the step is on its way",
         () -> FileSetTestCluster.status(author).path("coming").isObject());
     sets.edit(ahead, "main", "step 2");
-    sets.gate(ahead).releaseBlockedCommands();
+    sets.scriptControl(ahead).releaseBlockedCommands();
 
     sets.awaitEverywhere("main", "step 2");
     assertThat(members).noneMatch(member -> member.hasWarning("files-displaced"));

@@ -57,21 +57,21 @@ class FilesFaultTest {
   }
 
   @BeforeEach
-  void write(TestInfo test) throws Exception {
+  void publishInitialVersion(TestInfo test) throws Exception {
     first = "before " + test.getDisplayName();
     second = "after " + test.getDisplayName();
     sets.awaitLeader();
-    deleteAllExcept(sets.files(members.get(0)), ".ssyncd");
+    deleteAllExcept(sets.fileSetDirectory(members.get(0)), ".ssyncd");
     sets.edit(members.get(0), "main", first);
     sets.edit(members.get(0), "kept", "as it was");
-    sets.write(members.get(0), "--force").assertSuccess();
+    sets.publish(members.get(0), "--force").assertSuccess();
     sets.awaitEverywhere("main", first);
   }
 
   /** Unblocks all scripts, so that a failed test does not block the next test. */
   @AfterEach
   void releaseBlockedCommands() {
-    members.forEach(member -> sets.gate(member).releaseBlockedCommands());
+    members.forEach(member -> sets.scriptControl(member).releaseBlockedCommands());
   }
 
   @AfterAll
@@ -91,19 +91,20 @@ class FilesFaultTest {
     "other, checks",
     "other, reloads"
   })
-  void convergesAfterMemberIsKilledDuringCheckOrReload(String who, String step) throws Exception {
-    DaemonMember author = member("author");
-    DaemonMember victim = member(who);
-    sets.gate(victim).set("hold-" + step);
+  void convergesAfterMemberIsKilledDuringCheckOrReload(String role, String step) throws Exception {
+    DaemonMember author = memberWithRole("author");
+    DaemonMember victim = memberWithRole(role);
+    sets.scriptControl(victim).setFlag("hold-" + step);
     sets.edit(author, "main", second);
-    sets.cluster.awaitThat(victim.name() + " " + step, () -> sets.gate(victim).isRunning(step));
+    sets.cluster.awaitThat(
+        victim.name() + " " + step, () -> sets.scriptControl(victim).isRunning(step));
     if (step.equals("reloads")) {
       assertThat(FileSetTestCluster.status(victim).path("equal").asBoolean(true)).isFalse();
     }
 
     victim.kill();
-    sets.gate(victim).releaseBlockedCommands();
-    sets.gate(victim).unset(step);
+    sets.scriptControl(victim).releaseBlockedCommands();
+    sets.scriptControl(victim).clearFlag(step);
     // Restart the member with the state that the kill left. Meanwhile, the other two members either
     // continue or wait for it.
     victim.start();
@@ -112,7 +113,7 @@ class FilesFaultTest {
     assertThat(tree).containsOnlyKeys("main", "kept");
   }
 
-  private static DaemonMember member(String role) {
+  private static DaemonMember memberWithRole(String role) {
     return switch (role) {
       case "leader" -> sets.awaitLeader();
       case "author" -> sets.followers().get(0);
@@ -123,23 +124,25 @@ class FilesFaultTest {
   /** Kills a member while file contents are being fetched from the member that published them. */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
-  void convergesAfterMemberIsKilledDuringFileTransfer(String who) throws Exception {
-    DaemonMember author = member("author");
-    DaemonMember victim = member(who);
+  void convergesAfterMemberIsKilledDuringFileTransfer(String role) throws Exception {
+    DaemonMember author = memberWithRole("author");
+    DaemonMember victim = memberWithRole(role);
     Path blobs =
-        (victim == author ? member("other") : victim).dataDirectory().resolve("files/blobs");
-    Path many = Files.createDirectory(dir.resolve("many-of-" + who));
+        (victim == author ? memberWithRole("other") : victim)
+            .dataDirectory()
+            .resolve("files/blobs");
+    Path many = Files.createDirectory(dir.resolve("many-of-" + role));
     for (int i = 0; i < MANY; i++) {
       // The smaller files are stored in a shared pack file, and the larger files as separate blobs.
       int bytes = i % 2 == 0 ? 40_000 : 70_000;
       Files.writeString(many.resolve("f" + i), first + i + " ".repeat(bytes));
     }
     Set<String> before = names(blobs);
-    Files.move(many, sets.files(author).resolve("many"));
+    Files.move(many, sets.fileSetDirectory(author).resolve("many"));
     sets.edit(author, "main", second);
-    sets.cluster.awaitThat("contents come", () -> added(blobs, before) > 3);
+    sets.cluster.awaitThat("contents come", () -> countNewFiles(blobs, before) > 3);
     victim.kill();
-    assertThat(added(blobs, before)).as("not all of them").isLessThan(MANY / 2);
+    assertThat(countNewFiles(blobs, before)).as("not all of them").isLessThan(MANY / 2);
     victim.start();
 
     assertThat(sets.awaitEverywhere("main", second)).hasSize(MANY + 3);
@@ -151,15 +154,15 @@ class FilesFaultTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
-  void convergesAfterMemberIsKilledWhileInstallingAVersion(String who) throws Exception {
-    DaemonMember author = member("author");
-    DaemonMember victim = member(who);
-    Path pipe = sets.files(victim).resolve(".ssyncd/live.new");
+  void convergesAfterMemberIsKilledWhileInstallingAVersion(String role) throws Exception {
+    DaemonMember author = memberWithRole("author");
+    DaemonMember victim = memberWithRole(role);
+    Path pipe = sets.fileSetDirectory(victim).resolve(".ssyncd/live.new");
     ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
         "it is live",
-        () -> members.stream().allMatch(each -> sets.text(each, "main").equals(second)));
+        () -> members.stream().allMatch(each -> sets.readFile(each, "main").equals(second)));
     victim.kill();
     assertThat(Files.exists(pipe.resolveSibling("journal")))
         .as("it was in the middle")
@@ -175,27 +178,27 @@ class FilesFaultTest {
     return Set.copyOf(List.of(directory.toFile().list()));
   }
 
-  private static long added(Path directory, Set<String> before) {
+  private static long countNewFiles(Path directory, Set<String> before) {
     return names(directory).stream().filter(name -> !before.contains(name)).count();
   }
 
   @Test
   void convergesAfterAllMembersAreKilledDuringReload() throws Exception {
     DaemonMember author = sets.followers().get(0);
-    members.forEach(member -> hold(member, "hold-reloads"));
+    members.forEach(member -> setScriptFlag(member, "hold-reloads"));
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
         "somebody reloads",
-        () -> members.stream().anyMatch(m -> sets.gate(m).isRunning("reloads")));
+        () -> members.stream().anyMatch(m -> sets.scriptControl(m).isRunning("reloads")));
     sets.cluster.killAll();
-    members.forEach(member -> sets.gate(member).releaseBlockedCommands());
+    members.forEach(member -> sets.scriptControl(member).releaseBlockedCommands());
     sets.cluster.start();
     sets.awaitEverywhere("main", second);
   }
 
-  private void hold(DaemonMember member, String what) {
+  private void setScriptFlag(DaemonMember member, String what) {
     try {
-      sets.gate(member).set(what);
+      sets.scriptControl(member).setFlag(what);
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }
@@ -204,27 +207,27 @@ class FilesFaultTest {
   /** Simulates a disk that is not mounted at boot: the file set's directory exists but is empty. */
   @Test
   void emptiedDirectoryIsPublishedOnlyWithForce() throws Exception {
-    DaemonMember odd = members.get(1);
-    odd.kill();
-    deleteAllExcept(sets.files(odd), "");
-    odd.start();
+    DaemonMember emptied = members.get(1);
+    emptied.kill();
+    deleteAllExcept(sets.fileSetDirectory(emptied), "");
+    emptied.start();
     SortedMap<String, String> tree = sets.awaitEverywhere("main", first);
     assertThat(tree).containsOnlyKeys("main", "kept");
 
     // While the daemon runs, deleting more than half of the files is an edit that needs --force to
     // be published.
-    deleteAllExcept(sets.files(odd), ".ssyncd");
-    sets.cluster.awaitThat("it says so", () -> odd.hasWarning("files-shrunk"));
-    assertThat(members.get(0)).matches(other -> sets.tree(other).equals(tree));
-    ExternalCommand.Result refused = sets.write(odd);
+    deleteAllExcept(sets.fileSetDirectory(emptied), ".ssyncd");
+    sets.cluster.awaitThat("it says so", () -> emptied.hasWarning("files-shrunk"));
+    assertThat(members.get(0)).matches(other -> sets.readTree(other).equals(tree));
+    ExternalCommand.Result refused = sets.publish(emptied);
     assertThat(refused.exit()).isEqualTo(65);
-    sets.write(odd, "--force").assertSuccess();
+    sets.publish(emptied, "--force").assertSuccess();
     sets.cluster.awaitThat(
         "all are empty, as somebody wanted", () -> members.stream().allMatch(this::isEmpty));
   }
 
   private boolean isEmpty(DaemonMember member) {
-    return sets.tree(member).isEmpty();
+    return sets.readTree(member).isEmpty();
   }
 
   /**
@@ -246,7 +249,7 @@ class FilesFaultTest {
     DaemonMember replaced = members.get(2);
     replaced.kill();
     replaced.deleteDataDirectory();
-    deleteAllExcept(sets.files(replaced), "");
+    deleteAllExcept(sets.fileSetDirectory(replaced), "");
     sets.edit(members.get(0), "main", "while it was away");
     replaced.start();
     assertThat(sets.awaitEverywhere("main", "while it was away")).containsKey("kept");
@@ -268,8 +271,8 @@ class FilesFaultTest {
         () ->
             members.stream()
                 .filter(member -> member != away)
-                .allMatch(member -> sets.text(member, "main").equals("together")));
-    assertThat(sets.text(away, "main")).isEqualTo("alone");
+                .allMatch(member -> sets.readFile(member, "main").equals("together")));
+    assertThat(sets.readFile(away, "main")).isEqualTo("alone");
 
     sets.setConnected(away, true);
 
@@ -285,12 +288,12 @@ class FilesFaultTest {
     DaemonMember left = sets.awaitLeader();
     sets.followers().forEach(DaemonMember::kill);
     sets.edit(left, "main", "broken by hand");
-    assertThat(sets.write(left).exit()).isEqualTo(75);
+    assertThat(sets.publish(left).exit()).isEqualTo(75);
 
     left.runCtl("files", "restore", FileSetTestCluster.SET, "--last-known", "--yes")
         .assertSuccess();
 
-    assertThat(sets.text(left, "main")).isEqualTo(first);
+    assertThat(sets.readFile(left, "main")).isEqualTo(first);
     sets.cluster.start();
     sets.awaitEverywhere("main", first);
   }

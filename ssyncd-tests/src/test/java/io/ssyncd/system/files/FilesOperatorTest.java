@@ -56,13 +56,13 @@ class FilesOperatorTest {
    * manual.
    */
   private static JsonNode runAndCheckSchema(
-      DaemonMember on, int exit, String verb, String... words) {
-    List<String> all = new ArrayList<>(List.of("-o", "json", "files", verb));
+      DaemonMember on, int exit, String subcommand, String... words) {
+    List<String> all = new ArrayList<>(List.of("-o", "json", "files", subcommand));
     all.addAll(List.of(words));
-    ExternalCommand.Result answer = on.runCtl(all.toArray(String[]::new));
-    assertThat(answer.exit()).as("%s", answer).isEqualTo(exit);
-    JsonNode document = FileSetTestCluster.json(answer);
-    JsonSchema.of("files " + verb).check(document);
+    ExternalCommand.Result result = on.runCtl(all.toArray(String[]::new));
+    assertThat(result.exit()).as("%s", result).isEqualTo(exit);
+    JsonNode document = FileSetTestCluster.parseJsonOutput(result);
+    JsonSchema.of("files " + subcommand).assertValid(document);
     return document;
   }
 
@@ -70,19 +70,19 @@ class FilesOperatorTest {
   void jsonOutputMatchesDocumentedSchemaAndRestoreRollsBack() throws Exception {
     runAndCheckSchema(one, DIFFER, "status");
     sets.edit(one, "main", "one\n");
-    Files.writeString(sets.files(one).resolve("gone"), "x");
+    Files.writeString(sets.fileSetDirectory(one).resolve("gone"), "x");
     runAndCheckSchema(one, 0, "write", SET, "--note", "the first");
     sets.awaitEverywhere("main", "one\n");
     runAndCheckSchema(one, 0, "status", "--verify", SET);
     runAndCheckSchema(one, 0, "diff", SET);
 
     sets.edit(one, "main", "two\n");
-    Files.delete(sets.files(one).resolve("gone"));
+    Files.delete(sets.fileSetDirectory(one).resolve("gone"));
     JsonNode diff = runAndCheckSchema(one, DIFFER, "diff", SET);
     assertThat(diff.path("files").findValuesAsText("change")).containsExactly("removed", "changed");
     runAndCheckSchema(one, DIFFER, "diff", SET, other.name());
     runAndCheckSchema(one, 0, "write", SET, "--dry-run");
-    assertThat(sets.text(other, "main")).as("nobody said write").isEqualTo("one\n");
+    assertThat(sets.readFile(other, "main")).as("nobody said write").isEqualTo("one\n");
     runAndCheckSchema(one, 0, "write", SET, "--note", "the second");
     sets.awaitEverywhere("main", "two\n");
 
@@ -93,7 +93,8 @@ class FilesOperatorTest {
     runAndCheckSchema(other, 1, "history", SET, "never");
     runAndCheckSchema(other, 0, "restore", SET, "--yes");
     assertThat(sets.awaitEverywhere("main", "one\n")).containsKey("gone");
-    JsonSchema.of("status").check(FileSetTestCluster.json(one.runCtl("-o", "json", "status")));
+    JsonSchema.of("status")
+        .assertValid(FileSetTestCluster.parseJsonOutput(one.runCtl("-o", "json", "status")));
   }
 
   /**
@@ -103,9 +104,9 @@ class FilesOperatorTest {
   @Test
   void verifyDetectsChangedContentWithUnchangedSizeAndTimestamp() throws Exception {
     sets.edit(one, "main", "good");
-    sets.write(one).assertSuccess();
+    sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "good");
-    Path file = sets.files(other).resolve("main");
+    Path file = sets.fileSetDirectory(other).resolve("main");
     FileTime time = Files.getLastModifiedTime(file);
     Files.writeString(file, "evil");
     Files.setLastModifiedTime(file, time);
@@ -124,7 +125,7 @@ class FilesOperatorTest {
   @Test
   void reloadAppliesFileSetSettingsWithoutRestart() throws Exception {
     sets.edit(one, "main", "first");
-    sets.write(one).assertSuccess();
+    sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "first");
     for (DaemonMember each : sets.cluster.members()) {
       each.reconfigure("collect = by-hand", "collect = auto");

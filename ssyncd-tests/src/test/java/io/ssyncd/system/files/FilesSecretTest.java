@@ -38,11 +38,12 @@ class FilesSecretTest {
   void aWitnessNeedsNoRestartWhenAFileSetChanges() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     try (FileSetTestCluster sets =
-        FileSetTestCluster.of(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
+        FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
       DaemonMember witness = sets.cluster.member("w1");
       witness.reconfigure("only = [a]", "only = [b]");
       JsonNode result =
-          FileSetTestCluster.json(witness.runCtl("-o", "json", "reload").assertSuccess());
+          FileSetTestCluster.parseJsonOutput(
+              witness.runCtl("-o", "json", "reload").assertSuccess());
       assertThat(result.path("taken"))
           .extracting(JsonNode::asText)
           .containsExactly("files.sets." + FileSetTestCluster.SET + ".only");
@@ -60,28 +61,32 @@ class FilesSecretTest {
     // Make the parent directory world-readable, because ssyncd treats everything below an
     // owner-only directory as private.
     Path unused = Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
-    try (FileSetTestCluster sets = FileSetTestCluster.of(dir, List.of("lb1", "lb2", "w1"))) {
+    try (FileSetTestCluster sets =
+        FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"))) {
       DaemonMember one = sets.cluster.member("lb1");
       DaemonMember other = sets.cluster.member("lb2");
       DaemonMember witness = sets.cluster.member("w1");
-      Path key = Files.writeString(sets.files(one).resolve("shop.key"), SECRET);
+      Path key = Files.writeString(sets.fileSetDirectory(one).resolve("shop.key"), SECRET);
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
       sets.edit(one, "main", "first");
       String first =
-          FileSetTestCluster.json(sets.write(one).assertSuccess()).path("number").asText();
+          FileSetTestCluster.parseJsonOutput(sets.publish(one).assertSuccess())
+              .path("number")
+              .asText();
       sets.awaitEverywhere("main", "first");
-      assertThat(sets.text(other, "shop.key")).isEqualTo(SECRET);
+      assertThat(sets.readFile(other, "shop.key")).isEqualTo(SECRET);
       Files.writeString(key, SECRET + ", renewed");
       sets.edit(one, "main", "second");
       sets.awaitEverywhere("main", "second");
 
-      for (Path file : DirectoryFileListing.files(witness.dataDirectory(), witness.directory())) {
+      for (Path file :
+          DirectoryFileListing.listRegularFiles(witness.dataDirectory(), witness.directory())) {
         assertThat(containsSecret(file)).as("%s", file).isFalse();
       }
-      assertThat(sets.tree(witness)).isEmpty();
+      assertThat(sets.readTree(witness)).isEmpty();
       int found = 0;
       for (DaemonMember holder : List.of(one, other)) {
-        for (Path file : DirectoryFileListing.files(holder.dataDirectory())) {
+        for (Path file : DirectoryFileListing.listRegularFiles(holder.dataDirectory())) {
           if (containsSecret(file)) {
             found++;
             assertThat(file.toString()).contains("/files/");
@@ -110,10 +115,10 @@ class FilesSecretTest {
       byte[] bytes = new byte[BYTES];
       for (int i = 0; i < FILES; i++) {
         bytes[i % BYTES]++;
-        Files.write(sets.files(author).resolve("f" + i), bytes);
+        Files.write(sets.fileSetDirectory(author).resolve("f" + i), bytes);
       }
       sets.edit(author, "main", "full");
-      sets.write(author).assertSuccess();
+      sets.publish(author).assertSuccess();
       late.start();
       sets.awaitLeader();
       long term = author.status().orElseThrow().path("term").asLong();

@@ -24,29 +24,31 @@ class FilesWithheldTest {
   void openLogFileIsReportedAndDoesNotBlockReplicationOfOtherFiles(@TempDir Path dir)
       throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
-    try (FileSetTestCluster sets = FileSetTestCluster.withoutVip(dir)) {
+    try (FileSetTestCluster sets = FileSetTestCluster.startWithoutVip(dir)) {
       DaemonMember author = sets.cluster.members().get(0);
       DaemonMember other = sets.cluster.members().get(1);
       sets.edit(author, "main", "first");
-      sets.write(author).assertSuccess();
+      sets.publish(author).assertSuccess();
       sets.awaitEverywhere("main", "first");
 
-      try (OutputStream log = Files.newOutputStream(sets.files(author).resolve("log"))) {
+      try (OutputStream log = Files.newOutputStream(sets.fileSetDirectory(author).resolve("log"))) {
         log.write('a');
         sets.edit(author, "main", "out");
-        sets.cluster.awaitThat("the edit arrives", () -> sets.text(other, "main").equals("out"));
+        sets.cluster.awaitThat(
+            "the edit arrives", () -> sets.readFile(other, "main").equals("out"));
         sets.cluster.awaitThat("the log is reported", () -> author.hasWarning("files-withheld"));
         sets.cluster.awaitThat("the others report it", () -> other.hasWarning("files-withheld"));
         ExternalCommand.Result diff = author.runCtl("files", "diff", FileSetTestCluster.SET);
         assertThat(diff.exit()).isEqualTo(65);
         assertThat(diff.out()).containsPattern("(?s)log .*written");
-        ExternalCommand.Result write = sets.write(author);
+        ExternalCommand.Result write = sets.publish(author);
         assertThat(write.exit()).isEqualTo(TRY_AGAIN);
         assertThat(write.out()).contains("is live").containsPattern("log .*being written");
-        assertThat(sets.files(other).resolve("log")).doesNotExist();
+        assertThat(sets.fileSetDirectory(other).resolve("log")).doesNotExist();
 
         sets.edit(other, "main", "in");
-        sets.cluster.awaitThat("a version arrives", () -> sets.text(author, "main").equals("in"));
+        sets.cluster.awaitThat(
+            "a version arrives", () -> sets.readFile(author, "main").equals("in"));
         log.write('b');
       }
 

@@ -92,7 +92,7 @@ class RandomFilesTest {
   @BeforeEach
   void publishTheFirstVersion() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "network namespaces need root");
-    sets = FileSetTestCluster.withoutVip(dir);
+    sets = FileSetTestCluster.startWithoutVip(dir);
     Files.writeString(dir.resolve("check"), CHECK.formatted(sets.path(), EditOracle.REFUSAL));
     Files.writeString(
         dir.resolve("reload"), RELOAD.formatted(CheckAndReloadControl.controlMountPoint(dir), dir));
@@ -106,9 +106,9 @@ class RandomFilesTest {
     }
     for (String path : paths) {
       new UserEdit(author.name(), UserEdit.Kind.WRITE_IN_PLACE, path, path)
-          .applyTo(sets.files(author));
+          .applyTo(sets.fileSetDirectory(author));
     }
-    sets.write(author).assertSuccess();
+    sets.publish(author).assertSuccess();
     eventually(() -> assertQuiescent(List.of()));
     eventually(this::assertHealthy);
   }
@@ -133,7 +133,7 @@ class RandomFilesTest {
       history.clear();
       oracle = new EditOracle(sets);
       try {
-        play(plan);
+        applyPlan(plan);
         verify(plan);
       } catch (AssertionError | Exception e) {
         throw new AssertionError(
@@ -149,16 +149,16 @@ class RandomFilesTest {
     }
   }
 
-  private void play(RoundPlan plan) throws Exception {
+  private void applyPlan(RoundPlan plan) throws Exception {
     DaemonMember victim = sets.cluster.member(plan.victim);
     DaemonMember survivor = sets.cluster.member(plan.survivor);
-    note("crash " + plan.crash + ", objection " + plan.objection);
+    logEvent("crash " + plan.crash + ", objection " + plan.objection);
     if (plan.objection == Objection.FAILING_RELOAD) {
-      note("the next reload on " + survivor.name() + " will fail");
-      sets.gate(survivor).set("fails");
+      logEvent("the next reload on " + survivor.name() + " will fail");
+      sets.scriptControl(survivor).setFlag("fails");
     }
     if (plan.crash == Crash.KILL_IN_SWITCH) {
-      editAndKillInSwitch(plan.beforeCrash, victim);
+      editAndKillDuringInstall(plan.beforeCrash, victim);
     } else {
       edit(plan.beforeCrash);
       if (plan.crash != Crash.NONE) {
@@ -171,7 +171,7 @@ class RandomFilesTest {
       eventually(() -> assertDecidedWithoutVictim(survivor));
     }
     if (plan.crash != Crash.NONE) {
-      note(victim.name() + " starts");
+      logEvent(victim.name() + " starts");
       victim.start();
     }
   }
@@ -185,9 +185,9 @@ class RandomFilesTest {
 
   private void edit(UserEdit edit) throws IOException {
     DaemonMember member = sets.cluster.member(edit.member());
-    edit.applyTo(sets.files(member));
+    edit.applyTo(sets.fileSetDirectory(member));
     oracle.record(edit);
-    note(edit.toString());
+    logEvent(edit.toString());
     count("edits", 1);
     count("edits without a daemon", member.isAlive() ? 0 : 1);
   }
@@ -196,9 +196,9 @@ class RandomFilesTest {
    * Applies the edits and kills the victim while it installs a version. The file {@code
    * .ssyncd/journal} exists for the duration of an installation.
    */
-  private void editAndKillInSwitch(List<RoundPlan.Step> steps, DaemonMember victim)
+  private void editAndKillDuringInstall(List<RoundPlan.Step> steps, DaemonMember victim)
       throws Exception {
-    Path journal = sets.files(victim).resolve(".ssyncd/journal");
+    Path journal = sets.fileSetDirectory(victim).resolve(".ssyncd/journal");
     try (WatchService watcher = journal.getFileSystem().newWatchService()) {
       journal.getParent().register(watcher, StandardWatchEventKinds.ENTRY_CREATE);
       edit(steps);
@@ -214,19 +214,19 @@ class RandomFilesTest {
       crash(victim, Crash.KILL_IN_SWITCH);
     }
     if (Files.exists(journal)) {
-      note("the switch on " + victim.name() + " is unfinished");
+      logEvent("the switch on " + victim.name() + " is unfinished");
       count("kills in a switch", 1);
     }
   }
 
   private void crash(DaemonMember victim, Crash crash) {
     if (crash == Crash.STOP) {
-      note(victim.name() + " stops");
+      logEvent(victim.name() + " stops");
       victim.stop();
       count("stops", 1);
     } else {
       victim.kill();
-      note(victim.name() + " was killed");
+      logEvent(victim.name() + " was killed");
       count("kills", 1);
     }
   }
@@ -248,14 +248,14 @@ class RandomFilesTest {
       repairFrontends();
     }
     List<EditOracle.Outcome> outcomes = eventually(() -> assertQuiescent(List.of()));
-    note("the members have converged, and the last writes are " + outcomes);
+    logEvent("the members have converged, and the last writes are " + outcomes);
     outcomes.forEach(outcome -> count("writes " + outcome.name().toLowerCase(Locale.ROOT), 1));
     count("conflicts", oracle.contestedPaths());
 
-    sets.gate(sets.cluster.member(plan.survivor)).unset("fails");
-    List<String> reloads = sets.reloads();
+    sets.scriptControl(sets.cluster.member(plan.survivor)).clearFlag("fails");
+    List<String> reloads = sets.readReloadLog();
     Files.deleteIfExists(dir.resolve("reloads"));
-    reloads.forEach(line -> note("reload log: " + line));
+    reloads.forEach(line -> logEvent("reload log: " + line));
     assertThat(reloads).as("the reload log").noneMatch(line -> line.startsWith("invalid"));
     count("failed reloads", reloads.size());
     if (reloads.isEmpty()) {
@@ -263,7 +263,7 @@ class RandomFilesTest {
     }
 
     if (reloads.isEmpty() && exempt.isEmpty() && oracle.contestedPaths() == 0) {
-      note("no edit was contested or rejected, so the cluster must become healthy by itself");
+      logEvent("no edit was contested or rejected, so the cluster must become healthy by itself");
       eventually(this::assertHealthy);
     } else {
       dismissAndAwaitHealthy();
@@ -306,7 +306,7 @@ class RandomFilesTest {
   private void dismissAndAwaitHealthy() throws Exception {
     List<DaemonMember> members = sets.cluster.members();
     DaemonMember member = members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
-    note("files dismiss on " + member.name());
+    logEvent("files dismiss on " + member.name());
     ControlCall.Reply reply = member.sendRequest(EditOracle.request("files-dismiss"));
     assertThat(reply.exit()).as("files dismiss: %s", reply).isZero();
     eventually(this::assertHealthy);
@@ -340,7 +340,7 @@ class RandomFilesTest {
     }
   }
 
-  private void note(String event) {
+  private void logEvent(String event) {
     history.add(LocalTime.now() + " " + event);
   }
 

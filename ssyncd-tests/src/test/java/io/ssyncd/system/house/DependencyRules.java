@@ -33,7 +33,7 @@ import java.util.TreeSet;
  * ArchUnit rules for the allowed dependencies between packages. {@link HouseRulesTest} runs them.
  */
 final class DependencyRules {
-  private static final String OURS = "io.ssyncd..";
+  private static final String PROJECT_PACKAGES = "io.ssyncd..";
   private static final String SESSION = "io.ssyncd.session..";
   private static final String TABLE = "io.ssyncd.table..";
   private static final String LOG = "io.ssyncd.log..";
@@ -50,7 +50,9 @@ final class DependencyRules {
   private static final String[] PROGRAMS = {
     "io.ssyncd.daemon..", "io.ssyncd.ctl..", "io.ssyncd.demo..", "io.ssyncd.manual.."
   };
-  private static final String[] MEASURING = {"io.ssyncd.bench..", "io.ssyncd.testkit.."};
+  private static final String[] TEST_SUPPORT_PACKAGES = {
+    "io.ssyncd.bench..", "io.ssyncd.testkit.."
+  };
 
   /**
    * The packages behind the {@link SyncNode} facade, lowest layer first. Each package may depend
@@ -98,7 +100,9 @@ final class DependencyRules {
   private static final String[] JNR = {"jnr..", "com.kenai.."};
 
   /** The packages that any code may use: the JDK and the nullness annotations. */
-  private static final String[] PLAIN = {"java..", "javax..", "jdk..", "org.jspecify.."};
+  private static final String[] ALWAYS_ALLOWED_PACKAGES = {
+    "java..", "javax..", "jdk..", "org.jspecify.."
+  };
 
   @ArchTest
   static final ArchRule onlyAtomixAdapterDependsOnAtomix =
@@ -116,7 +120,7 @@ final class DependencyRules {
               resideInAnyPackage(SESSION, TABLE, LOG, NODE).and(not(resideInAPackage(LOG_ATOMIX))))
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage(concat(PLAIN, OURS, "org.slf4j.."));
+          .resideInAnyPackage(concat(ALWAYS_ALLOWED_PACKAGES, PROJECT_PACKAGES, "org.slf4j.."));
 
   @ArchTest
   static final ArchRule sessionPackageDependsOnNoOtherProjectPackage = dependsOnlyOn(SESSION);
@@ -130,7 +134,7 @@ final class DependencyRules {
           .onlyDependOnClassesThat(
               resideInAnyPackage(TABLE, LOG, SESSION)
                   .and(not(resideInAPackage(LOG_ATOMIX)))
-                  .or(not(resideInAPackage(OURS))));
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
 
   @ArchTest
   static final ArchRule logApiDependsOnlyOnRecords =
@@ -140,7 +144,7 @@ final class DependencyRules {
           .onlyDependOnClassesThat(
               resideInAnyPackage(LOG, SESSION)
                   .and(not(resideInAPackage(LOG_ATOMIX)))
-                  .or(not(resideInAPackage(OURS))));
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
 
   @ArchTest
   static final ArchRule atomixAdapterDependsOnlyOnLogApiAndRecords =
@@ -155,7 +159,7 @@ final class DependencyRules {
           .onlyDependOnClassesThat(
               resideInAnyPackage(NODE, LOG, TABLE, SESSION)
                   .and(not(resideInAPackage(LOG_ATOMIX)))
-                  .or(not(resideInAPackage(OURS))));
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
 
   @ArchTest
   static final ArchRule sourcesUseOnlyTheLibrary =
@@ -225,13 +229,13 @@ final class DependencyRules {
           .resideInAPackage(POUND_SIMULATOR)
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage(concat(PLAIN, POUND_SIMULATOR));
+          .resideInAnyPackage(concat(ALWAYS_ALLOWED_PACKAGES, POUND_SIMULATOR));
 
   @ArchTest
   static final ArchRule librariesDoNotDependOnExecutables =
       noClasses()
           .that()
-          .resideOutsideOfPackages(concat(MEASURING, PROGRAMS))
+          .resideOutsideOfPackages(concat(TEST_SUPPORT_PACKAGES, PROGRAMS))
           .should()
           .dependOnClassesThat()
           .resideInAnyPackage(PROGRAMS);
@@ -243,7 +247,8 @@ final class DependencyRules {
           .resideInAPackage("io.ssyncd.daemon..")
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage("io.ssyncd.ctl..", MEASURING[0], MEASURING[1]);
+          .resideInAnyPackage(
+              "io.ssyncd.ctl..", TEST_SUPPORT_PACKAGES[0], TEST_SUPPORT_PACKAGES[1]);
 
   /**
    * Record kinds are plug-ins, so code that stores, replicates or displays records must not name a
@@ -348,7 +353,9 @@ final class DependencyRules {
         .resideInAPackage(of)
         .should()
         .onlyDependOnClassesThat(
-            resideInAPackage(of).or(resideInAnyPackage(others)).or(not(resideInAPackage(OURS))));
+            resideInAPackage(of)
+                .or(resideInAnyPackage(others))
+                .or(not(resideInAPackage(PROJECT_PACKAGES))));
   }
 
   private static String[] concat(String[] some, String... more) {

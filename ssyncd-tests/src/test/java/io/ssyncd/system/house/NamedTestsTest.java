@@ -53,14 +53,14 @@ class NamedTestsTest {
     try (Stream<Path> modules = Files.list(TOP)) {
       for (Path tests : modules.map(each -> each.resolve("src/test/java")).toList()) {
         if (Files.isDirectory(tests)) {
-          add(tests, sources);
+          addSourceFiles(tests, sources);
         }
       }
     }
     return sources;
   }
 
-  private static void add(Path tests, Map<String, String> to) throws IOException {
+  private static void addSourceFiles(Path tests, Map<String, String> to) throws IOException {
     try (Stream<Path> files = Files.walk(tests)) {
       for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
         String name = file.getFileName().toString().replace(".java", "");

@@ -37,7 +37,7 @@ final class PublicSignatures {
 
   private PublicSignatures(Class<?> type) {
     this.type = type;
-    this.open = isOpen(type);
+    this.open = isExtensible(type);
   }
 
   /**
@@ -45,7 +45,7 @@ final class PublicSignatures {
    */
   static SortedSet<String> of(Class<?> type) {
     PublicSignatures signatures = new PublicSignatures(type);
-    if (isReachable(type)) {
+    if (isAccessible(type)) {
       signatures.describe();
     }
     return signatures.lines;
@@ -74,28 +74,30 @@ final class PublicSignatures {
   }
 
   private void describe() {
-    add(": " + kind() + variables(type.getTypeParameters()));
+    add(": " + kind() + formatTypeParameters(type.getTypeParameters()));
     if (open) {
       add(": open to subtypes");
       Stream.of(type.getMethods())
           .filter(method -> Modifier.isAbstract(method.getModifiers()))
-          .forEach(method -> add(TO_IMPLEMENT + text(method)));
+          .forEach(method -> add(TO_IMPLEMENT + formatSignature(method)));
     }
     if (type.isSealed() && !type.isEnum()) {
       Stream.of(type.getPermittedSubclasses())
-          .filter(PublicSignatures::isReachable)
+          .filter(PublicSignatures::isAccessible)
           .forEach(permitted -> add(": permits " + permitted.getName()));
     }
-    usable(type.getDeclaredConstructors()).forEach(made -> add(": " + text(made)));
+    accessibleMembers(type.getDeclaredConstructors())
+        .forEach(made -> add(": " + formatSignature(made)));
     for (Class<?> from : withSupertypes()) {
       supertypes(from)
           .filter(supertype -> supertype != Object.class)
           .forEach(supertype -> add(": is " + supertype.getTypeName()));
-      usable(from.getDeclaredFields()).forEach(field -> add(": " + text(field)));
-      usable(from.getDeclaredMethods())
+      accessibleMembers(from.getDeclaredFields())
+          .forEach(field -> add(": " + formatSignature(field)));
+      accessibleMembers(from.getDeclaredMethods())
           .filter(method -> from == type || !isStaticInterfaceMethod(method))
           .filter(method -> !OBJECT_METHODS.contains(method.getName()))
-          .forEach(method -> add(": " + text(method)));
+          .forEach(method -> add(": " + formatSignature(method)));
     }
   }
 
@@ -111,7 +113,7 @@ final class PublicSignatures {
                 ? "interface"
                 : type.isEnum() ? "enum" : type.isRecord() ? "record" : "class";
     boolean inner = type.isMemberClass() && !Modifier.isStatic(type.getModifiers());
-    return access(type.getModifiers()) + (inner ? "inner " : "") + kind;
+    return accessModifier(type.getModifiers()) + (inner ? "inner " : "") + kind;
   }
 
   /** Returns the type and all of its supertypes that belong to ssyncd. */
@@ -139,13 +141,13 @@ final class PublicSignatures {
     return method.getDeclaringClass().isInterface() && Modifier.isStatic(method.getModifiers());
   }
 
-  private <M extends Member> Stream<M> usable(M[] members) {
+  private <M extends Member> Stream<M> accessibleMembers(M[] members) {
     return Arrays.stream(members)
         .filter(member -> !member.isSynthetic())
         .filter(member -> isUsable(member.getModifiers(), open));
   }
 
-  private String text(Executable called) {
+  private String formatSignature(Executable called) {
     int modifiers = called.getModifiers();
     boolean made = called instanceof Constructor;
     // Only a subclass can call the constructor of an abstract class, so that constructor counts as
@@ -153,10 +155,10 @@ final class PublicSignatures {
     boolean forSubclasses = made && Modifier.isAbstract(type.getModifiers());
     String returned =
         called instanceof Method method ? method.getGenericReturnType().getTypeName() + " " : "";
-    return (forSubclasses ? "protected " : access(modifiers))
+    return (forSubclasses ? "protected " : accessModifier(modifiers))
         + (Modifier.isStatic(modifiers) ? "static " : "")
         + (open && Modifier.isFinal(modifiers) ? "final " : "")
-        + variables(called.getTypeParameters())
+        + formatTypeParameters(called.getTypeParameters())
         + returned
         + (made ? "new" : called.getName())
         + Stream.of(called.getGenericParameterTypes())
@@ -170,22 +172,22 @@ final class PublicSignatures {
             .collect(joining());
   }
 
-  private static String text(Field field) {
+  private static String formatSignature(Field field) {
     int modifiers = field.getModifiers();
-    return access(modifiers)
+    return accessModifier(modifiers)
         + (Modifier.isStatic(modifiers) ? "static " : "")
         + (Modifier.isFinal(modifiers) ? "final " : "")
         + field.getGenericType().getTypeName()
         + " "
         + field.getName()
-        + constant(field);
+        + formatConstantValue(field);
   }
 
   /**
    * Returns " = value" for a constant field, or an empty string. The value is part of the API
    * because the compiler inlines it into callers.
    */
-  private static String constant(Field field) {
+  private static String formatConstantValue(Field field) {
     int both = Modifier.STATIC | Modifier.FINAL;
     boolean copied = field.getType().isPrimitive() || field.getType() == String.class;
     if (!copied || (field.getModifiers() & both) != both) {
@@ -199,7 +201,7 @@ final class PublicSignatures {
     }
   }
 
-  private static String variables(TypeVariable<?>[] variables) {
+  private static String formatTypeParameters(TypeVariable<?>[] variables) {
     return variables.length == 0
         ? ""
         : Stream.of(variables)
@@ -217,7 +219,7 @@ final class PublicSignatures {
         && (RuntimeException.class.isAssignableFrom(known) || Error.class.isAssignableFrom(known)));
   }
 
-  private static String access(int modifiers) {
+  private static String accessModifier(int modifiers) {
     return Modifier.isProtected(modifiers) ? "protected " : "";
   }
 
@@ -225,17 +227,17 @@ final class PublicSignatures {
     return Modifier.isPublic(modifiers) || (open && Modifier.isProtected(modifiers));
   }
 
-  private static boolean isReachable(Class<?> type) {
+  private static boolean isAccessible(Class<?> type) {
     Class<?> around = type.getEnclosingClass();
     return !type.isAnonymousClass()
         && !type.isLocalClass()
         && (around == null
             ? Modifier.isPublic(type.getModifiers())
-            : isReachable(around) && isUsable(type.getModifiers(), isOpen(around)));
+            : isAccessible(around) && isUsable(type.getModifiers(), isExtensible(around)));
   }
 
   /** Returns whether external code can extend or implement the type. */
-  private static boolean isOpen(Class<?> type) {
+  private static boolean isExtensible(Class<?> type) {
     return !type.isSealed()
         && !Modifier.isFinal(type.getModifiers())
         && (type.isInterface()

@@ -44,7 +44,7 @@ class KeepalivedExamplesTest {
   private Path run;
 
   @BeforeEach
-  void make() throws Exception {
+  void createHost() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     run = dir.resolve("run");

@@ -50,13 +50,13 @@ class KeepalivedPoundTest {
   private DaemonMember start(String example, String... lines) throws Exception {
     balancers = new VipCluster(dir, example, lines);
     balancers.start();
-    DaemonMember master = balancers.awaitMaster();
+    DaemonMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
     balancers.cluster().awaitCount("http", VipCluster.FARM, SESSIONS);
     return master;
   }
 
-  private DaemonMember awaitAnother(DaemonMember than, String why) {
+  private DaemonMember awaitFailoverFrom(DaemonMember than, String why) {
     long since = System.nanoTime();
     List<DaemonMember> others = new ArrayList<>(balancers.cluster().members());
     others.remove(than);
@@ -65,15 +65,15 @@ class KeepalivedPoundTest {
         .awaitThat(
             "the address on another one, " + why,
             () -> !balancers.holdsVip(than) && others.stream().anyMatch(balancers::holdsVip));
-    log.info("{}: the address is on another one after {} ms", why, ms(since));
-    DaemonMember heir = balancers.awaitMaster();
-    log.info("{}: and {} collects after {} ms", why, heir.name(), ms(since));
-    assertThat(heir).isNotSameAs(than);
-    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
-    return heir;
+    log.info("{}: the address is on another one after {} ms", why, elapsedMs(since));
+    DaemonMember successor = balancers.awaitServingLeader();
+    log.info("{}: and {} collects after {} ms", why, successor.name(), elapsedMs(since));
+    assertThat(successor).isNotSameAs(than);
+    assertThat(successor.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    return successor;
   }
 
-  private static long ms(long since) {
+  private static long elapsedMs(long since) {
     return (System.nanoTime() - since) / 1_000_000;
   }
 
@@ -101,14 +101,14 @@ class KeepalivedPoundTest {
       long since = System.nanoTime();
       first.pound().close();
       two.awaitVipOn(second);
-      log.info("a dead Pound: the address is on another one after {} ms", ms(since));
+      log.info("a dead Pound: the address is on another one after {} ms", elapsedMs(since));
       first.pound().start();
       two.awaitVipOn(first);
 
       since = System.nanoTime();
       first.pound().suspend();
       two.awaitVipOn(second);
-      log.info("one that hangs: the address is on another one after {} ms", ms(since));
+      log.info("one that hangs: the address is on another one after {} ms", elapsedMs(since));
       int moves = two.countMasterTransitions();
       second.pound().suspend();
       await()
@@ -124,9 +124,9 @@ class KeepalivedPoundTest {
   private void assertFailoverOnDeadAndHungPound(String example, String line) throws Exception {
     DaemonMember first = start(example, line);
     balancers.killPound(first);
-    DaemonMember second = awaitAnother(first, "a dead Pound");
+    DaemonMember second = awaitFailoverFrom(first, "a dead Pound");
     balancers.startPound(first);
-    balancers.http(second).suspend();
-    awaitAnother(second, "a Pound that hangs");
+    balancers.poundHttpListener(second).suspend();
+    awaitFailoverFrom(second, "a Pound that hangs");
   }
 }

@@ -62,7 +62,7 @@ class KeepalivedTest {
     balancers = new VipCluster(dir, example, lines);
     cluster = balancers.cluster();
     balancers.start();
-    DaemonMember master = balancers.awaitMaster();
+    DaemonMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
     Path table = balancers.network().of(master).recentTablesDirectory().resolve(VipCluster.TABLE);
     for (int i = 1; i <= ENTRIES; i++) {
@@ -92,21 +92,22 @@ class KeepalivedTest {
   @Test
   @Tag("long")
   void strictGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
-    strictRounds(1);
+    runStrictGateFailovers(1);
   }
 
   @Test
   @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void strictGateMovesVipOnlyAfterSessionsAreRestoredIn20Failovers() throws Exception {
-    strictRounds(20);
+    runStrictGateFailovers(20);
   }
 
-  private void strictRounds(int rounds) throws Exception {
+  private void runStrictGateFailovers(int rounds) throws Exception {
     DaemonMember master =
         start("vip-follows-leader.conf", "promotion.gate = strict", "promotion.deadline = 60 s");
     VipObserver observer = new VipObserver(balancers);
-    observer.expect(master.pound(VipCluster.FARM).sessions(), balancers.entries(master));
+    observer.expectRecords(
+        master.pound(VipCluster.FARM).sessions(), balancers.recentAddresses(master));
     PauseDurations addresses = new PauseDurations();
     PauseDurations verified = new PauseDurations();
     for (int round = 1; round <= rounds; round++) {
@@ -115,14 +116,14 @@ class KeepalivedTest {
       living.remove(dead);
       long died = System.nanoTime();
       balancers.crashHost(dead);
-      observed(
+      awaitWhileCheckingVipHolders(
           observer,
           living,
           "a balancer that is ready",
           () -> living.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
       verified.add(died, System.nanoTime());
-      DaemonMember heir =
-          observed(
+      DaemonMember successor =
+          awaitWhileCheckingVipHolders(
               observer,
               living,
               "the address on one that lives",
@@ -131,26 +132,26 @@ class KeepalivedTest {
 
       balancers.bootHost(dead);
       master =
-          observed(
+          awaitWhileCheckingVipHolders(
               observer,
               cluster.members(),
               "all three in sync, one with the address, which collects",
-              this::master);
-      log.info("round {}: from {} to {}", round, dead.name(), heir.name());
+              this::findStableVipHolder);
+      log.info("round {}: from {} to {}", round, dead.name(), successor.name());
     }
-    observer.check();
+    observer.assertNoViolations();
     log.info("kill -9 of the leader's machine to the next one being ready: {}", verified);
     log.info("kill -9 of the leader's machine to the address on the next one: {}", addresses);
   }
 
-  private <T> T observed(
-      VipObserver observer, List<DaemonMember> living, String what, Supplier<Optional<T>> look) {
+  private <T> T awaitWhileCheckingVipHolders(
+      VipObserver observer, List<DaemonMember> living, String what, Supplier<Optional<T>> probe) {
     try {
       return cluster.await(
           what,
           () -> {
             observer.checkVipHolders(living);
-            return look.get();
+            return probe.get();
           });
     } catch (AssertionError e) {
       e.addSuppressed(new IllegalStateException(balancers.keepalivedLogs()));
@@ -162,14 +163,14 @@ class KeepalivedTest {
    * Returns the only VIP holder if it is the ingesting leader and all three members are in sync,
    * otherwise empty.
    */
-  private Optional<DaemonMember> master() {
+  private Optional<DaemonMember> findStableVipHolder() {
     List<DaemonMember> holders = balancers.vipHolders(cluster.members());
-    boolean whole =
+    boolean stable =
         holders.size() == 1
             && VipCluster.isIngesting(holders.get(0))
             && cluster.statuses().size() == 3
             && cluster.statuses().stream().allMatch(status -> status.path("inSync").asBoolean());
-    return whole ? Optional.of(holders.get(0)) : Optional.empty();
+    return stable ? Optional.of(holders.get(0)) : Optional.empty();
   }
 
   @Test
@@ -186,25 +187,25 @@ class KeepalivedTest {
     others.remove(first);
     DaemonMember second = others.get(0);
 
-    moveTo(second);
-    assertThat(balancers.awaitMaster()).isSameAs(second);
+    moveVipTo(second);
+    assertThat(balancers.awaitServingLeader()).isSameAs(second);
     assertThat(second.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
     second.pound(VipCluster.FARM).generateTraffic("second-", SESSIONS);
     cluster.awaitCount("http", VipCluster.FARM, 2 * SESSIONS);
-    long asked = leadershipRequestCount(first) + leadershipRequestCount(second);
+    long requestCount = leadershipRequestCount(first) + leadershipRequestCount(second);
     assertThat(leadershipRequestCount(second)).as("how often it asked for leadership").isPositive();
 
     for (int i = 0; i < 2; i++) {
-      moveTo(first);
-      awaitKnown(first, "here");
-      moveTo(second);
-      awaitKnown(second, "here");
+      moveVipTo(first);
+      awaitReportedVipState(first, "here");
+      moveVipTo(second);
+      awaitReportedVipState(second, "here");
     }
 
     cluster.awaitThat("flaps are warned of", () -> first.hasWarning("vip-flaps"));
     assertThat(leadershipRequestCount(first) + leadershipRequestCount(second))
         .as("how often it was asked for, flaps included")
-        .isEqualTo(asked);
+        .isEqualTo(requestCount);
   }
 
   /** Returns the number of leadership requests in the member's log. */
@@ -220,9 +221,9 @@ class KeepalivedTest {
    * Moves the VIP to the member by changing the VRRP priorities and reloading keepalived, as an
    * operator would.
    */
-  private void moveTo(DaemonMember member) {
+  private void moveVipTo(DaemonMember member) {
     for (DaemonMember each : cluster.members()) {
-      balancers.configure(each, each == member ? 103 : 50);
+      balancers.configureKeepalived(each, each == member ? 103 : 50);
       balancers.keepalived(each).reload();
     }
     cluster.awaitThat(
@@ -230,7 +231,7 @@ class KeepalivedTest {
         () -> balancers.vipHolders(cluster.members()).equals(List.of(member)));
   }
 
-  private void awaitKnown(DaemonMember member, String vip) {
+  private void awaitReportedVipState(DaemonMember member, String vip) {
     cluster.awaitThat(
         member.name() + " knows that the address is " + vip,
         () ->
@@ -251,9 +252,9 @@ class KeepalivedTest {
     master.kill();
     cluster.awaitThat("no address on it", () -> !balancers.holdsVip(master));
     assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
-    DaemonMember heir = balancers.awaitMaster();
-    assertThat(heir).isNotSameAs(master);
-    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+    DaemonMember successor = balancers.awaitServingLeader();
+    assertThat(successor).isNotSameAs(master);
+    assertThat(successor.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
     assertThat(balancers.keepalived(master).readLog()).contains("Quorum lost for tracked process");
   }
 
@@ -264,7 +265,7 @@ class KeepalivedTest {
     master.kill();
     List<DaemonMember> others = new ArrayList<>(cluster.members());
     others.remove(master);
-    DaemonMember heir =
+    DaemonMember successor =
         cluster.await(
             "a balancer that is ready",
             () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
@@ -273,8 +274,8 @@ class KeepalivedTest {
     assertThat(VipObserver.readTrackFile(master)).as("with a strict gate").isEqualTo(-254);
     cluster.awaitThat(
         "the address on the next leader alone",
-        () -> balancers.vipHolders(cluster.members()).equals(List.of(heir)));
-    cluster.awaitThat("it collects", () -> VipCluster.isIngesting(heir));
-    assertThat(heir.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
+        () -> balancers.vipHolders(cluster.members()).equals(List.of(successor)));
+    cluster.awaitThat("it collects", () -> VipCluster.isIngesting(successor));
+    assertThat(successor.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
   }
 }

@@ -31,7 +31,7 @@ class PromotionScriptTest {
 
   @TempDir Path dir;
 
-  private Path key() throws Exception {
+  private Path writeKeyFile() throws Exception {
     Path file = Files.writeString(dir.resolve("pair.key"), "0123456789abcdef".repeat(4) + "\n");
     return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
   }
@@ -47,7 +47,7 @@ class PromotionScriptTest {
   @Test
   void legacyPromotionScriptWorksUnmodified() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
-    Farm farm = Farm.ofSpec("f1", Farms.LASTING);
+    Farm farm = Farm.ofSpec("f1", Farms.LONG_TTL);
     try (BalancerNetwork network = BalancerNetwork.of(2);
         PairHost first =
             PairHost.inNamespace(dir.resolve("a"), network.namespaces().get(0).name());
@@ -56,29 +56,29 @@ class PromotionScriptTest {
       for (NetworkNamespace balancer : network.namespaces()) {
         balancer.createRecentTable("T4", false);
       }
-      String key = key().toString();
-      PoundSimulatorProcess firstPound = first.pound(farm);
-      PoundSimulatorProcess secondPound = second.pound(farm);
+      String key = writeKeyFile().toString();
+      PoundSimulatorProcess firstPound = first.startPound(farm);
+      PoundSimulatorProcess secondPound = second.startPound(farm);
 
       // Start the master and the backup with the flags of the C++ ssyncd.
       ExternalCommand.Result master =
           first.start(withPoundFlags(first, "-M", "-p", "9999", "--key-file", key)).assertSuccess();
       assertThat(master.err()).contains("plain text").contains("all addresses");
-      assertThat(first.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
-      assertThat(first.ctl("start", "http", "f1").assertSuccess().out())
+      assertThat(first.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+      assertThat(first.runCtl("start", "http", "f1").assertSuccess().out())
           .isEqualTo("starting http sync service\nhttp farm added\n");
-      first.ctl("start", "recent").assertSuccess();
+      first.runCtl("start", "recent").assertSuccess();
       second
           .start(withPoundFlags(second, "-B", "-p", "9999", "-a", "10.213.0.1", "--key-file", key))
           .assertSuccess();
-      second.await("two voters", () -> second.voters() == 2);
-      assertThat(second.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      second.await("two voters", () -> second.voterCount() == 2);
+      assertThat(second.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
       second.await("the warning of two", () -> warningCodes(second).contains("two-nodes"));
       firstPound.command("traffic " + SESSIONS + " client-");
       Files.writeString(
           network.namespaces().get(0).recentTablesDirectory().resolve("T4"), "+" + ENTRY + "\n");
-      second.await("all sessions", () -> second.sessions("f1") == SESSIONS);
-      second.await("the entry", () -> entries(second) == 1);
+      second.await("all sessions", () -> second.sessionCount("f1") == SESSIONS);
+      second.await("the entry", () -> countRecentEntries(second) == 1);
       JsonNode before = second.status().orElseThrow();
 
       // Simulate the death of the master's host, after which keepalived runs the promotion script
@@ -93,7 +93,7 @@ class PromotionScriptTest {
                   + "writing datarecent data written correclty\n")
           .endsWith("http farm added\n");
       assertThat(promoted.err()).containsPattern("warning: .*no quorum").contains("plain text");
-      assertThat(second.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+      assertThat(second.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
       assertThat(second.run("pgrep", "-x", "ssyncd").assertSuccess().out().lines())
           .contains(Long.toString(second.pid()));
       assertThat(countClientSessions(secondPound)).isEqualTo(SESSIONS);
@@ -104,15 +104,15 @@ class PromotionScriptTest {
       assertThat(after.path("cluster").asText()).isNotEqualTo(before.path("cluster").asText());
       assertThat(after.path("epoch").asLong()).isGreaterThan(before.path("epoch").asLong());
       secondPound.command("traffic 10 later-");
-      second.await("it collects", () -> second.sessions("f1") == SESSIONS + 10);
+      second.await("it collects", () -> second.sessionCount("f1") == SESSIONS + 10);
 
       // The legacy commands for a single xt_recent table must still print the legacy output.
-      assertThat(second.ctl("show", "recent").assertSuccess().out())
+      assertThat(second.runCtl("show", "recent").assertSuccess().out())
           .startsWith("# T4\n src: " + ENTRY + "ttl: ");
-      assertThat(second.ctl("count", "recent").assertSuccess().out()).isEqualTo("# T4: 1\n\n");
-      assertThat(second.ctl("write", "recent", "table", "T4").assertSuccess().out())
+      assertThat(second.runCtl("count", "recent").assertSuccess().out()).isEqualTo("# T4: 1\n\n");
+      assertThat(second.runCtl("write", "recent", "table", "T4").assertSuccess().out())
           .isEqualTo("writing datarecent data written correclty\n");
-      assertThat(second.ctl("clear", "recent", "table", "T4").assertSuccess().out()).isEmpty();
+      assertThat(second.runCtl("clear", "recent", "table", "T4").assertSuccess().out()).isEmpty();
       assertThat(
               Files.readString(network.namespaces().get(1).recentTablesDirectory().resolve("T4")))
           .isEmpty();
@@ -127,8 +127,9 @@ class PromotionScriptTest {
       first.run("mv", "/var/lib/ssyncd", "/var/lib/ssyncd.old").assertSuccess();
       first.start("-B", "-a", "10.213.0.2", "-p", "9999", "--key-file", key).assertSuccess();
       first.await(
-          "it is filled", () -> first.sessions("f1") == SESSIONS + 10 && first.voters() == 2);
-      assertThat(first.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+          "it is filled",
+          () -> first.sessionCount("f1") == SESSIONS + 10 && first.voterCount() == 2);
+      assertThat(first.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
     }
   }
 
@@ -140,7 +141,7 @@ class PromotionScriptTest {
     return all;
   }
 
-  private static int entries(PairHost host) {
+  private static int countRecentEntries(PairHost host) {
     return host.status().map(s -> s.path("sessions").path("recent").path("T4").asInt()).orElse(0);
   }
 

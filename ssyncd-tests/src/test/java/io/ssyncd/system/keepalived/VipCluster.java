@@ -61,7 +61,7 @@ public final class VipCluster implements AutoCloseable {
             .onHosts(network.hosts())
             .defaultElectionTimeout()
             .enableRecent()
-            .farm(FARM, Farms.LASTING);
+            .farm(FARM, Farms.LONG_TTL);
     for (String line : lines) {
       spec.addConfigLine(line);
     }
@@ -111,7 +111,8 @@ public final class VipCluster implements AutoCloseable {
     }
     cluster.startPounds().start();
     for (DaemonMember member : cluster.members()) {
-      configure(member, KeepalivedExample.EXAMPLE_PRIORITY - cluster.members().indexOf(member));
+      configureKeepalived(
+          member, KeepalivedExample.EXAMPLE_PRIORITY - cluster.members().indexOf(member));
       keepalived(member).start();
     }
   }
@@ -120,7 +121,7 @@ public final class VipCluster implements AutoCloseable {
    * Writes the member's keepalived configuration with the given VRRP priority. It takes effect at
    * the next start or reload.
    */
-  void configure(DaemonMember member, int priority) {
+  void configureKeepalived(DaemonMember member, int priority) {
     keepalived(member).configure(example.configFor(member, priority));
   }
 
@@ -143,7 +144,7 @@ public final class VipCluster implements AutoCloseable {
    * Waits until exactly one balancer holds the VIP and is the ingesting leader, and returns that
    * balancer.
    */
-  public DaemonMember awaitMaster() {
+  public DaemonMember awaitServingLeader() {
     return cluster.await(
         "one balancer that holds the address, and leads, and collects",
         () -> {
@@ -159,7 +160,7 @@ public final class VipCluster implements AutoCloseable {
   }
 
   /** Returns the client addresses in the member's xt_recent table. */
-  List<String> entries(DaemonMember member) {
+  List<String> recentAddresses(DaemonMember member) {
     try {
       return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(TABLE)).stream()
           .map(row -> row.split(" ")[0].substring("src=".length()))
@@ -170,20 +171,20 @@ public final class VipCluster implements AutoCloseable {
   }
 
   /** Returns the simulator of the HTTP listener of the member's Pound. */
-  PoundHttpSimulator http(DaemonMember member) {
+  PoundHttpSimulator poundHttpListener(DaemonMember member) {
     return http.get(member);
   }
 
   /** Kills the member's simulated Pound and its HTTP listener. */
   void killPound(DaemonMember member) throws InterruptedException {
-    http(member).close();
+    poundHttpListener(member).close();
     member.pound(FARM).kill();
   }
 
   /** Starts the member's simulated Pound and its HTTP listener. */
   void startPound(DaemonMember member) throws IOException {
     member.pound(FARM).start();
-    http(member).start();
+    poundHttpListener(member).start();
   }
 
   /**
@@ -215,7 +216,7 @@ public final class VipCluster implements AutoCloseable {
     List<String> kill = new ArrayList<>(List.of("kill", "-9"));
     kill.add(Long.toString(member.daemon().pid()));
     kill.add(Long.toString(member.pound(FARM).process().pid()));
-    kill.add(Long.toString(http(member).pid()));
+    kill.add(Long.toString(poundHttpListener(member).pid()));
     keepalived(member).pids().forEach(pid -> kill.add(Long.toString(pid)));
     // Do not wait for the processes to exit, because the test observes the failover from this
     // moment on.
@@ -238,7 +239,7 @@ public final class VipCluster implements AutoCloseable {
     Files.deleteIfExists(member.trackFile());
     Files.deleteIfExists(KeepalivedExample.fifo(member));
     network.reconnect(member);
-    http(member).close();
+    poundHttpListener(member).close();
     startPound(member);
     member.start();
     keepalived(member).start();

@@ -26,22 +26,25 @@ final class VipMovementRecorder implements AutoCloseable {
   VipMovementRecorder(VipCluster balancers) {
     this.balancers = balancers;
     this.origin = holders();
-    balancers.cluster().members().forEach(each -> arrivalsBefore.put(each, arrivals(each)));
+    balancers
+        .cluster()
+        .members()
+        .forEach(each -> arrivalsBefore.put(each, countMasterTransitions(each)));
     var unused = sampler.scheduleWithFixedDelay(this::sample, 0, 10, TimeUnit.MILLISECONDS);
   }
 
   /** Returns a member's name for each time that it became MASTER. */
-  List<String> arrivals() {
+  List<String> newVipHolderNames() {
     List<String> names = new ArrayList<>();
     for (DaemonMember member : balancers.cluster().members()) {
-      for (int i = arrivalsBefore.get(member); i < arrivals(member); i++) {
+      for (int i = arrivalsBefore.get(member); i < countMasterTransitions(member); i++) {
         names.add(member.name());
       }
     }
     return names;
   }
 
-  private int arrivals(DaemonMember member) {
+  private int countMasterTransitions(DaemonMember member) {
     return balancers.keepalived(member).readLog().split("Entering MASTER STATE", -1).length - 1;
   }
 
@@ -63,7 +66,7 @@ final class VipMovementRecorder implements AutoCloseable {
   public synchronized String toString() {
     sample();
     return "the VIP went to %s after %d ms and was on no balancer for %d ms"
-        .formatted(arrivals(), movedMs, unheldMs);
+        .formatted(newVipHolderNames(), movedMs, unheldMs);
   }
 
   @Override

@@ -89,7 +89,7 @@ class VipMovementTest {
 
   /** Waits until one member serves and no member has had a warning about the VIP for a while. */
   private DaemonMember awaitStableVipHolder() {
-    DaemonMember unused = balancers.awaitMaster();
+    DaemonMember unused = balancers.awaitServingLeader();
     await()
         .atMost(DaemonCluster.TIMEOUT)
         .during(Duration.ofMillis(1500))
@@ -101,11 +101,11 @@ class VipMovementTest {
                             each.isActive()
                                 && !each.hasWarning("vip-refused")
                                 && !each.hasWarning("vip-elsewhere")));
-    return balancers.awaitMaster();
+    return balancers.awaitServingLeader();
   }
 
   /** Returns the standby with the lowest VRRP priority. */
-  private DaemonMember lowestOtherThan(DaemonMember leader) {
+  private DaemonMember lowestPriorityStandby(DaemonMember leader) {
     List<DaemonMember> members = cluster.members();
     return members.get(members.get(2) == leader ? 1 : 2);
   }
@@ -127,7 +127,7 @@ class VipMovementTest {
           "another member serves after " + what,
           () -> balancers.vipHolders(others).stream().anyMatch(VipCluster::isIngesting));
       log.info("{}, {} on {}: {}", setup, what, leader.name(), path);
-      return path.arrivals();
+      return path.newVipHolderNames();
     }
   }
 
@@ -138,7 +138,7 @@ class VipMovementTest {
   private DaemonMember assertVipMovesDirectly(String what, Action action) throws Exception {
     DaemonMember leader = awaitStableVipHolder();
     List<String> arrivals = recordVipMoves(what, leader, action);
-    assertThat(arrivals).as(what).containsExactly(balancers.awaitMaster().name());
+    assertThat(arrivals).as(what).containsExactly(balancers.awaitServingLeader().name());
     return leader;
   }
 
@@ -146,7 +146,7 @@ class VipMovementTest {
   @Tag("long")
   void switchAndShutdownMoveTheVipDirectlyToTheNewLeader() throws Exception {
     start("priority", true);
-    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
     assertVipMovesDirectly("SIGTERM", DaemonMember::stop);
   }
 
@@ -156,7 +156,7 @@ class VipMovementTest {
   void everyPlannedHandoverMovesTheVipOnlyToTheNextLeader(String gate, boolean heartbeat)
       throws Exception {
     start(gate, heartbeat);
-    assertVipMovesDirectly("switch", leader -> switchTo(lowestOtherThan(leader)));
+    assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
     assertVipMovesDirectly(
             "maintenance on", leader -> leader.runCtl("maintenance", "on").assertSuccess())
         .runCtl("maintenance", "off")
@@ -187,7 +187,7 @@ class VipMovementTest {
       leader.resume();
       DaemonMember next = awaitStableVipHolder();
       log.info("{}, a pause on {}: {}", setup, leader.name(), path);
-      assertThat(path.arrivals()).isEmpty();
+      assertThat(path.newVipHolderNames()).isEmpty();
       assertThat(next).isSameAs(leader);
     }
   }
@@ -228,7 +228,7 @@ class VipMovementTest {
   @Tag("share-7")
   void standbyWithStrictGateWarnsWhenKeepalivedOrItsLinkIsDown() throws Exception {
     start("strict", true);
-    DaemonMember standby = lowestOtherThan(awaitStableVipHolder());
+    DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);
     NetworkNamespace host = balancers.network().of(standby);
     assertVipRefusedUntilRepair(

@@ -28,7 +28,7 @@ public final class VipObserver {
   }
 
   /** Adds sessions and xt_recent entries that every VIP holder must have from now on. */
-  void expect(Collection<String> moreSessions, Collection<String> moreEntries) {
+  void expectRecords(Collection<String> moreSessions, Collection<String> moreEntries) {
     sessions.addAll(moreSessions);
     entries.addAll(moreEntries);
   }
@@ -43,8 +43,8 @@ public final class VipObserver {
         checkCount++;
         // The leader deletes no records in this test, so a record that is missing now was also
         // missing when the VIP was seen.
-        int missing = missing(sessions, member.pound(VipCluster.FARM).sessions());
-        int missingEntries = missing(entries, balancers.entries(member));
+        int missing = countMissing(sessions, member.pound(VipCluster.FARM).sessions());
+        int missingEntries = countMissing(entries, balancers.recentAddresses(member));
         if ((missing > 0 || missingEntries > 0) && !reportsDegraded(member)) {
           violations.add(
               "%s holds the address without %d of %d sessions and %d of %d entries"
@@ -55,7 +55,7 @@ public final class VipObserver {
     }
   }
 
-  private static int missing(Set<String> wanted, List<String> held) {
+  private static int countMissing(Set<String> wanted, List<String> held) {
     Set<String> missing = new HashSet<>(wanted);
     held.forEach(missing::remove);
     return missing.size();
@@ -86,7 +86,7 @@ public final class VipObserver {
    * Asserts that a VIP holder was checked at least once, and that no VIP holder lacked expected
    * records.
    */
-  void check() {
+  void assertNoViolations() {
     assertThat(violations).as("of %d looks at a balancer with the address", checkCount).isEmpty();
     assertThat(checkCount).as("looks at a balancer with the address").isPositive();
   }

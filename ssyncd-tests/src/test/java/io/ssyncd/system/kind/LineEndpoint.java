@@ -110,8 +110,8 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
   private static SortedMap<OpaqueKey, Bytes> valuesByKey(List<SessionRecord> records) {
     SortedMap<OpaqueKey, Bytes> held = new TreeMap<>();
     for (SessionRecord record : records) {
-      OpaqueRecord its = (OpaqueRecord) record;
-      held.put(its.key(), its.value());
+      OpaqueRecord opaqueRecord = (OpaqueRecord) record;
+      held.put(opaqueRecord.key(), opaqueRecord.value());
     }
     return held;
   }
@@ -138,16 +138,16 @@ final class LineEndpoint implements Endpoint, SessionSource, SessionSink {
         throw new FencedException(order.fence().why());
       }
       Map<OpaqueKey, Bytes> wanted = valuesByKey(order.table().records(scope));
-      Map<OpaqueKey, Bytes> there = files.read(scope);
+      Map<OpaqueKey, Bytes> existing = files.read(scope);
       if (!order.dryRun()) {
         files.write(scope, wanted);
       }
-      long same = wanted.entrySet().stream().filter(there.entrySet()::contains).count();
+      long same = wanted.entrySet().stream().filter(existing.entrySet()::contains).count();
       reports.add(
           new ScopeReport.Tally(scope)
               .unchanged(same)
               .applied(wanted.size() - same)
-              .removed(there.keySet().stream().filter(key -> !wanted.containsKey(key)).count())
+              .removed(existing.keySet().stream().filter(key -> !wanted.containsKey(key)).count())
               .report());
     }
     return reports;

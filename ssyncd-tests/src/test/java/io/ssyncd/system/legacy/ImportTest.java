@@ -54,18 +54,20 @@ class ImportTest {
 
   @Test
   void importsAllRecordsDespiteConnectionLoss() throws IOException {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < SESSIONS; i++) {
-        old.putSession("f1", i % 2, i % 3, i % 4, "client-" + i, "10.0.0." + i % 4, now - i % 100);
+        legacyMaster.putSession(
+            "f1", i % 2, i % 3, i % 4, "client-" + i, "10.0.0." + i % 4, now - i % 100);
       }
       for (int i = 0; i < ENTRIES; i++) {
         long seen = COUNTER - 250L * i;
-        old.putRecentEntry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
+        legacyMaster.putRecentEntry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
       }
-      old.sendFirstBytesSingly(4_000).disconnectAfterBytes(250_000);
+      legacyMaster.sendFirstBytesSingly(4_000).disconnectAfterBytes(250_000);
 
-      ExternalCommand.Result first = leader.runCtl("import", old.hostAndPort(), "-o", "json");
+      ExternalCommand.Result first =
+          leader.runCtl("import", legacyMaster.hostAndPort(), "-o", "json");
 
       JsonNode report = json(first.assertSuccess().out());
       assertThat(report.path("version").asInt()).isEqualTo(1);
@@ -89,36 +91,41 @@ class ImportTest {
 
   @Test
   void continuousImportKeepsSessionsWhenLegacyMasterClearsOrDies() throws Exception {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 50; i++) {
-        old.putSession("f2", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+        legacyMaster.putSession("f2", 0, 0, 0, "client-" + i, "10.0.0.1", now);
       }
-      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+      try (BackgroundImport continuousImport =
+          BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
         cluster.awaitCount("http", "f2", 50);
-        old.putSession("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
+        legacyMaster.putSession("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
-        old.deleteSession("f2", 0, 0, "client-0");
+        legacyMaster.deleteSession("f2", 0, 0, "client-0");
         cluster.awaitCount("http", "f2", 50);
         // Simulate a restart of the legacy master's Pound, which then holds only one new session.
-        old.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
+        legacyMaster.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
-        int hellos = old.helloCount();
-        old.goOffline();
+        int hellos = legacyMaster.helloCount();
+        legacyMaster.goOffline();
         cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
-        old.goOnline();
-        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
-        old.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
+        legacyMaster.goOnline();
+        cluster.awaitThat("another hello", () -> legacyMaster.helloCount() > hellos);
+        legacyMaster.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 52);
         cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
 
-        assertThat(leader.runCtl("import", old.hostAndPort()).exit()).isEqualTo(75);
-        String report = follow.end();
+        assertThat(leader.runCtl("import", legacyMaster.hostAndPort()).exit()).isEqualTo(75);
+        String report = continuousImport.stopAndReadOutput();
         assertThat(report).contains("clear all records: 1", "connected 2 times", "http f2: ");
       }
-      int known = old.sessionCount();
+      int known = legacyMaster.sessionCount();
       JsonNode again =
-          json(leader.runCtl("import", old.hostAndPort(), "-o", "json").assertSuccess().out());
+          json(
+              leader
+                  .runCtl("import", legacyMaster.hostAndPort(), "-o", "json")
+                  .assertSuccess()
+                  .out());
       assertThat(again.path("http").path("added").asInt()).isZero();
       assertThat(again.path("http").path("unchanged").asInt()).isEqualTo(known);
     }
@@ -126,27 +133,28 @@ class ImportTest {
 
   @Test
   void stoppedImportPrintsCompleteReport() throws Exception {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1");
-        BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
-      cluster.awaitThat("a hello", () -> old.helloCount() > 0);
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1");
+        BackgroundImport continuousImport =
+            BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
+      cluster.awaitThat("a hello", () -> legacyMaster.helloCount() > 0);
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 100; i++) {
-        old.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
+        legacyMaster.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
       }
       cluster.awaitCount("http", "f4", 100);
-      assertThat(follow.end()).contains("http f4: 100");
+      assertThat(continuousImport.stopAndReadOutput()).contains("http f4: 100");
       // A new import must be able to start immediately after the previous one has stopped.
-      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+      leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
   }
 
   @Test
   void aKilledClientDoesNotKeepTheNextOneFromImporting() {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
-      try (BackgroundImport killed = BackgroundImport.start(leader, old.hostAndPort())) {
-        cluster.awaitThat("a hello", () -> old.helloCount() > 0);
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      try (BackgroundImport killed = BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
+        cluster.awaitThat("a hello", () -> legacyMaster.helloCount() > 0);
       }
-      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+      leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
   }
 
@@ -161,19 +169,21 @@ class ImportTest {
 
   @Test
   void malformedInputCausesReconnectWithoutDataLoss() throws IOException {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
-      old.putSession("f3", 0, 0, 0, "good", "10.0.0.1", now);
-      old.putSession("f3", 0, 0, 0, "", "10.0.0.1", now);
-      try (BackgroundImport follow = BackgroundImport.start(leader, old.hostAndPort())) {
+      legacyMaster.putSession("f3", 0, 0, 0, "good", "10.0.0.1", now);
+      legacyMaster.putSession("f3", 0, 0, 0, "", "10.0.0.1", now);
+      try (BackgroundImport continuousImport =
+          BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
         cluster.awaitCount("http", "f3", 1);
-        int hellos = old.helloCount();
-        old.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-        cluster.awaitThat("another hello", () -> old.helloCount() > hellos);
+        int hellos = legacyMaster.helloCount();
+        legacyMaster.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+        cluster.awaitThat("another hello", () -> legacyMaster.helloCount() > hellos);
         assertThat(leader.output())
             .containsPattern("byte 0 .*empty-key")
             .containsPattern("violates .* byte \\d+");
-        assertThat(follow.end()).contains("legacy master " + old.hostAndPort());
+        assertThat(continuousImport.stopAndReadOutput())
+            .contains("legacy master " + legacyMaster.hostAndPort());
       }
       cluster.awaitCount("http", "f3", 1);
     }

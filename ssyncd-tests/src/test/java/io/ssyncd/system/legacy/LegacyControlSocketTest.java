@@ -46,7 +46,7 @@ class LegacyControlSocketTest {
   private static DaemonMember follower;
 
   /** A captured legacy request and its response. */
-  private record Exchange(String command, byte[] request, String answer) {}
+  private record Exchange(String command, byte[] request, String response) {}
 
   @BeforeAll
   static void start() throws IOException {
@@ -90,7 +90,7 @@ class LegacyControlSocketTest {
     cluster.close();
   }
 
-  private static List<Exchange> captured() {
+  private static List<Exchange> readCapturedExchanges() {
     List<Exchange> all = new ArrayList<>();
     String text =
         new String(
@@ -122,7 +122,7 @@ class LegacyControlSocketTest {
 
   @Test
   void replayedLegacyRequestsGetTheCapturedResponses() throws IOException {
-    List<Exchange> captured = captured();
+    List<Exchange> captured = readCapturedExchanges();
     assertThat(captured).hasSize(14);
     Exchange startRecent =
         captured.stream().filter(e -> e.command().equals("start recent")).findFirst().orElseThrow();
@@ -136,7 +136,7 @@ class LegacyControlSocketTest {
       }
       assertThat(sendRequest(targetMember(exchange), exchange.request()))
           .as(exchange.command())
-          .isEqualTo(exchange.answer());
+          .isEqualTo(exchange.response());
     }
     assertThat(sendRequest(follower, HexFormat.of().parseHex("efab07060011"))).isEqualTo("backup");
     assertThat(sendRequest(leader, HexFormat.of().parseHex("efab0709000c025431")))
@@ -149,9 +149,9 @@ class LegacyControlSocketTest {
   }
 
   private static void importCapturedSession() {
-    try (LegacyMasterSimulator old = LegacyMasterSimulator.listenOn("127.0.0.1")) {
-      old.putSession("f1", 0, 0, 0, "alpha", BACKEND, 1795230000L);
-      leader.runCtl("import", old.hostAndPort()).assertSuccess();
+    try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
+      legacyMaster.putSession("f1", 0, 0, 0, "alpha", BACKEND, 1795230000L);
+      leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
     cluster.awaitCount("http", "f1", 1);
     cluster.awaitThat(

@@ -42,10 +42,10 @@ class MigrationTest {
   private final Runbook runbook = Runbook.read("migration/from-cpp-ssyncd.md");
   private final Map<String, Supplier<Integer>> simulatedCommands = new HashMap<>();
   private DaemonCluster cluster;
-  private LegacyMasterSimulator old;
-  private BackgroundImport follow;
+  private LegacyMasterSimulator legacyMaster;
+  private BackgroundImport continuousImport;
   private LegacyBackupSimulator backup;
-  private String oldPort;
+  private String legacyMasterAddress;
 
   @BeforeEach
   void startLegacyPair() {
@@ -60,12 +60,12 @@ class MigrationTest {
                     .formatted(hosts.get(1).address(), LEGACY_BACKUP_PORT))
             .build()
             .startPounds();
-    old = LegacyMasterSimulator.listenOn(hosts.get(0).address());
+    legacyMaster = LegacyMasterSimulator.listenOn(hosts.get(0).address());
     long now = System.currentTimeMillis() / 1000;
     for (int i = 0; i < SESSIONS; i++) {
       addLegacySession("client-" + i, now);
     }
-    oldPort = "10.0.0.1:7777";
+    legacyMasterAddress = "10.0.0.1:7777";
     simulatedCommands.put("lb2 systemctl start ssyncd", () -> ensureStarted("lb2"));
     simulatedCommands.put("lb3 systemctl start ssyncd", () -> ensureStarted("lb3"));
     simulatedCommands.put("lb1 systemctl start ssyncd", () -> ensureStarted("lb1"));
@@ -82,19 +82,20 @@ class MigrationTest {
   }
 
   @AfterEach
-  void end() {
-    if (follow != null) {
-      follow.close();
+  void stopAll() {
+    if (continuousImport != null) {
+      continuousImport.close();
     }
     if (backup != null) {
       backup.close();
     }
-    old.close();
+    legacyMaster.close();
     cluster.close();
   }
 
   private void addLegacySession(String key, long seconds) {
-    old.putSession("shop", 0, 0, Math.floorMod(key.hashCode(), 4), key, address(key), seconds);
+    legacyMaster.putSession(
+        "shop", 0, 0, Math.floorMod(key.hashCode(), 4), key, address(key), seconds);
   }
 
   private static String address(String key) {
@@ -109,11 +110,12 @@ class MigrationTest {
   }
 
   private void stopImport() {
-    assertThat(follow.end()).contains("http shop: " + old.sessionCount());
+    assertThat(continuousImport.stopAndReadOutput())
+        .contains("http shop: " + legacyMaster.sessionCount());
   }
 
   private int stopLegacyDaemon() {
-    old.goOffline();
+    legacyMaster.goOffline();
     if (backup != null) {
       backup.close();
     }
@@ -126,7 +128,7 @@ class MigrationTest {
   }
 
   /** Runs all commands in the named section of the migration guide. */
-  private void step(String name) {
+  private void runStep(String name) {
     assertThat(runbook.steps()).contains(name);
     for (Runbook.Line line : runbook.commands(name)) {
       run(line);
@@ -148,9 +150,9 @@ class MigrationTest {
                   member.config().toString()))
           .assertSuccess();
     } else if (command.endsWith("--follow")) {
-      assertThat(command).isEqualTo("ssyncdctl import " + oldPort + " --follow");
-      follow = BackgroundImport.start(member, old.hostAndPort());
-      cluster.awaitSessions("shop", old.sessionCount());
+      assertThat(command).isEqualTo("ssyncdctl import " + legacyMasterAddress + " --follow");
+      continuousImport = BackgroundImport.start(member, legacyMaster.hostAndPort());
+      cluster.awaitSessions("shop", legacyMaster.sessionCount());
     } else if (command.startsWith("ssyncdctl ")) {
       String[] words = command.substring("ssyncdctl ".length()).split(" ", -1);
       cluster.awaitThat(line + " succeeds", () -> isAcceptableExit(member.runCtl(words), words[0]));
@@ -163,39 +165,39 @@ class MigrationTest {
    * Accepts exit code 0, and also exit code 1 (degraded) from {@code status}, because lb1 joins the
    * cluster only at the end of the migration.
    */
-  private static boolean isAcceptableExit(ExternalCommand.Result result, String verb) {
-    return result.exit() == 0 || verb.equals("status") && result.exit() == 1;
+  private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
+    return result.exit() == 0 || subcommand.equals("status") && result.exit() == 1;
   }
 
   @Test
   void migratesLegacyPairToThreeMembersWithoutLosingSessions() {
-    step("1. Start the new cluster beside the legacy pair");
+    runStep("1. Start the new cluster beside the legacy pair");
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
-    step("2. Import from the legacy master");
-    step("3. Compare");
+    runStep("2. Import from the legacy master");
+    runStep("3. Compare");
     assertThat(cluster.member("lb2").runCtl("count", "http").assertSuccess().out())
-        .isEqualTo("farm:  shop\n" + old.sessionCount() + "\n\n");
-    step("4. Write the sessions to Pound and the kernel");
+        .isEqualTo("farm:  shop\n" + legacyMaster.sessionCount() + "\n\n");
+    runStep("4. Write the sessions to Pound and the kernel");
     long now = System.currentTimeMillis() / 1000;
     for (int i = 0; i < 20; i++) {
       addLegacySession("late-" + i, now);
     }
     cluster.awaitSessions("shop", SESSIONS + 20);
-    step("5. Move the VIP");
+    runStep("5. Move the VIP");
     assertThat(cluster.member("lb2").pound("shop").sessions()).hasSize(SESSIONS + 20);
     stopImport();
-    step("6. Turn lb1 into a member");
+    runStep("6. Turn lb1 into a member");
     cluster.awaitSessions("shop", SESSIONS + 20);
     assertThat(cluster.running()).hasSize(3);
   }
 
   @Test
   void rollbackCopiesAllSessionsToTheLegacyDaemon() {
-    step("1. Start the new cluster beside the legacy pair");
+    runStep("1. Start the new cluster beside the legacy pair");
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
-    step("2. Import from the legacy master");
-    step("4. Write the sessions to Pound and the kernel");
-    step("5. Move the VIP");
+    runStep("2. Import from the legacy master");
+    runStep("4. Write the sessions to Pound and the kernel");
+    runStep("5. Move the VIP");
     cluster.member("lb2").pound("shop").generateTraffic("since-", 30);
     cluster.awaitSessions("shop", SESSIONS + 30);
     stopImport();

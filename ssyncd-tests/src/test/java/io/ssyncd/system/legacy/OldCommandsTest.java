@@ -73,7 +73,7 @@ class OldCommandsTest {
             TTL_SECONDS,
             List.of(Farm.Backend.of("10.0.0.1", 80)));
     Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
-    PoundSimulatorProcess pound = host.pound(farm, "--clock", LAST_ACCESS);
+    PoundSimulatorProcess pound = host.startPound(farm, "--clock", LAST_ACCESS);
     pound.command("add 0/0 alpha 0");
     List<String> args = new ArrayList<>(List.of("-M", "--bind", address));
     args.addAll(List.of(host.poundFlags()));
@@ -88,7 +88,7 @@ class OldCommandsTest {
     }
   }
 
-  private static List<Exchange> captured() throws IOException {
+  private static List<Exchange> readCapturedExchanges() throws IOException {
     List<Exchange> all = new ArrayList<>();
     try (InputStream in =
         ProtocolCaptures.class.getResourceAsStream("/vectors/40_ctl_protocol.txt")) {
@@ -109,47 +109,56 @@ class OldCommandsTest {
 
   @Test
   void commandOutputMatchesCapturedLegacyOutput() throws Exception {
-    List<Exchange> old = captured();
-    List<Exchange> ours = new ArrayList<>();
-    for (Exchange each : old) {
-      ExternalCommand.Result answer = host.ctl(each.words().split(" "));
-      ours.add(new Exchange(each.words(), answer.exit(), answer.out()));
+    List<Exchange> legacyExchanges = readCapturedExchanges();
+    List<Exchange> actualExchanges = new ArrayList<>();
+    for (Exchange each : legacyExchanges) {
+      ExternalCommand.Result result = host.runCtl(each.words().split(" "));
+      actualExchanges.add(new Exchange(each.words(), result.exit(), result.out()));
       if (each.words().equals("start http f1")) {
-        host.await("the session", () -> host.sessions("f1") == 1);
+        host.await("the session", () -> host.sessionCount("f1") == 1);
       }
     }
 
-    assertThat(ours).isEqualTo(old);
-    assertThat(documented(old, ours)).isEqualTo(table(old, ours));
+    assertThat(actualExchanges).isEqualTo(legacyExchanges);
+    assertThat(readDocumentedTable(legacyExchanges, actualExchanges))
+        .isEqualTo(formatTable(legacyExchanges, actualExchanges));
   }
 
   /**
    * Returns the comparison table from the documentation. With {@code -Dssyncd.write-docs=true},
    * rewrites the table first.
    */
-  private static String documented(List<Exchange> old, List<Exchange> ours) throws IOException {
+  private static String readDocumentedTable(
+      List<Exchange> legacyExchanges, List<Exchange> actualExchanges) throws IOException {
     String document = Files.readString(DOCUMENT);
     int from = document.indexOf(BEGIN) + BEGIN.length();
     int to = document.indexOf(END);
     if (Boolean.getBoolean("ssyncd.write-docs")) {
       Files.writeString(
-          DOCUMENT, document.substring(0, from) + table(old, ours) + document.substring(to));
-      return table(old, ours);
+          DOCUMENT,
+          document.substring(0, from)
+              + formatTable(legacyExchanges, actualExchanges)
+              + document.substring(to));
+      return formatTable(legacyExchanges, actualExchanges);
     }
     return document.substring(from, to);
   }
 
-  private static String table(List<Exchange> old, List<Exchange> ours) {
+  private static String formatTable(
+      List<Exchange> legacyExchanges, List<Exchange> actualExchanges) {
     StringBuilder text =
         new StringBuilder("| `ssyncdctl` | old output, exit | new output, exit |\n|---|---|---|\n");
-    for (int i = 0; i < old.size(); i++) {
-      text.append("| `").append(old.get(i).words()).append("` | ");
-      text.append(cell(old.get(i))).append(" | ").append(cell(ours.get(i))).append(" |\n");
+    for (int i = 0; i < legacyExchanges.size(); i++) {
+      text.append("| `").append(legacyExchanges.get(i).words()).append("` | ");
+      text.append(formatCell(legacyExchanges.get(i)))
+          .append(" | ")
+          .append(formatCell(actualExchanges.get(i)))
+          .append(" |\n");
     }
     return text.toString();
   }
 
-  private static String cell(Exchange one) {
+  private static String formatCell(Exchange one) {
     String shown = one.out().replace("\n", "\\n").replace("\t", "\\t");
     return (shown.isEmpty() ? "nothing" : "`" + shown + "`") + ", " + one.exit();
   }
@@ -167,16 +176,16 @@ class OldCommandsTest {
         "clear recent table nowhere|65",
       })
   void reportsErrorsOnStderrAndInTheExitCode(String words, int exit) {
-    ExternalCommand.Result answer = host.ctl(words.split(" "));
-    assertThat(answer.exit()).isEqualTo(exit);
-    assertThat(answer.out()).doesNotContain("correclty").doesNotContain("removed");
-    assertThat(answer.err()).isNotBlank();
+    ExternalCommand.Result result = host.runCtl(words.split(" "));
+    assertThat(result.exit()).isEqualTo(exit);
+    assertThat(result.out()).doesNotContain("correclty").doesNotContain("removed");
+    assertThat(result.err()).isNotBlank();
   }
 
   @ParameterizedTest
   @CsvSource({"switch master", "switch master port 9999"})
   void switchMasterOnTheLeaderSucceedsWithoutChange(String words) {
-    assertThat(host.ctl(words.split(" ")).assertSuccess().out()).isEmpty();
-    assertThat(host.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+    assertThat(host.runCtl(words.split(" ")).assertSuccess().out()).isEmpty();
+    assertThat(host.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
   }
 }

@@ -102,7 +102,7 @@ public final class PairHost implements AutoCloseable {
   }
 
   /** Runs {@code ssyncdctl} on this host. */
-  public ExternalCommand.Result ctl(String... args) {
+  public ExternalCommand.Result runCtl(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncdctl"));
     words.addAll(List.of(args));
     return run(words.toArray(String[]::new));
@@ -112,7 +112,7 @@ public final class PairHost implements AutoCloseable {
    * Starts a simulated Pound for the farm. {@link #poundFlags} returns the daemon flags that locate
    * this Pound.
    */
-  public PoundSimulatorProcess pound(Farm farm, String... arguments) throws IOException {
+  public PoundSimulatorProcess startPound(Farm farm, String... arguments) throws IOException {
     PoundSimulatorProcess pound =
         PoundSimulatorProcess.start(dir.resolve("pound"), farm, arguments);
     pounds.add(pound);
@@ -131,21 +131,21 @@ public final class PairHost implements AutoCloseable {
     return query("status");
   }
 
-  private Optional<JsonNode> query(String verb) {
+  private Optional<JsonNode> query(String command) {
     try {
-      return Optional.of(ControlCall.send(socket, ControlCall.request(verb)).result());
+      return Optional.of(ControlCall.send(socket, ControlCall.request(command)).result());
     } catch (IOException absent) {
       return Optional.empty();
     }
   }
 
   /** Returns the number of replicated sessions of the farm, or 0 if no daemon responds. */
-  public int sessions(String farm) {
+  public int sessionCount(String farm) {
     return status().map(s -> s.path("sessions").path("http").path(farm).asInt()).orElse(0);
   }
 
   /** Returns the number of voting members that the daemon reports, or 0 if no daemon responds. */
-  public int voters() {
+  public int voterCount() {
     int voters = 0;
     Optional<JsonNode> members = status().map(s -> s.path("members"));
     if (members.isPresent()) {
@@ -199,7 +199,7 @@ public final class PairHost implements AutoCloseable {
     }
   }
 
-  Path data() {
+  Path dataDirectory() {
     return data;
   }
 
@@ -209,7 +209,7 @@ public final class PairHost implements AutoCloseable {
     // Try both ways to find the PID: a backup that waits for its master holds no lock, and a
     // starting daemon has the lock but no control socket yet.
     query("ping")
-        .map(answer -> answer.path("pid").asLong())
+        .map(response -> response.path("pid").asLong())
         .or(this::lockHolderPid)
         .filter(PairHost::isDaemon)
         .ifPresent(this::kill);
@@ -231,7 +231,7 @@ public final class PairHost implements AutoCloseable {
   private Optional<Long> lockHolderPid() {
     try {
       return Optional.of(Long.parseLong(Files.readString(data.resolve("lock")).strip()));
-    } catch (IOException | NumberFormatException nobody) {
+    } catch (IOException | NumberFormatException noLockHolder) {
       return Optional.empty();
     }
   }

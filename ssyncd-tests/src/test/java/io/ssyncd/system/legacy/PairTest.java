@@ -33,16 +33,16 @@ class PairTest {
         PairHost backup = PairHost.onLocalMachine(dir.resolve("b"))) {
       ExternalCommand.Result early = backup.start("--backup", "-a", a, "--bind", b).assertSuccess();
       assertThat(early.err()).contains("master at " + a + ":7777");
-      assertThat(backup.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
-      assertThat(backup.ctl("write", "http").exit()).isEqualTo(75);
-      assertThat(backup.ctl("status").exit()).isEqualTo(2);
+      assertThat(backup.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(backup.runCtl("write", "http").exit()).isEqualTo(75);
+      assertThat(backup.runCtl("status").exit()).isEqualTo(2);
       assertThat(backup.run("pgrep", "-x", "ssyncd").assertSuccess().out().lines())
           .contains(Long.toString(backup.pid()));
 
       assertThat(master.start("--master", "--bind", a).assertSuccess().err())
           .contains("plain text");
 
-      backup.await("two voters", () -> backup.voters() == 2 && leaderName(backup).isPresent());
+      backup.await("two voters", () -> backup.voterCount() == 2 && leaderName(backup).isPresent());
       String cluster = clusterId(backup);
       ExternalCommand.Result second = master.start("--master", "--bind", a);
       assertThat(second.exit()).isEqualTo(75);
@@ -50,13 +50,13 @@ class PairTest {
 
       // For an upgrade, the master restarts as a backup of its peer, which preserves the cluster
       // ID.
-      master.ctl("quit").assertSuccess();
+      master.runCtl("quit").assertSuccess();
       master.start("-B", "-a", b).assertSuccess();
-      master.await("both again", () -> master.voters() == 2 && leaderName(master).isPresent());
-      master.ctl("switch", "master").assertSuccess();
-      assertThat(master.ctl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
+      master.await("both again", () -> master.voterCount() == 2 && leaderName(master).isPresent());
+      master.runCtl("switch", "master").assertSuccess();
+      assertThat(master.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
       assertThat(clusterId(master)).isEqualTo(cluster);
-      assertThat(backup.ctl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
+      assertThat(backup.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
     }
   }
 
@@ -73,7 +73,7 @@ class PairTest {
     try (PairHost host = PairHost.onLocalMachine(dir.resolve("a"))) {
       String start =
           "ssyncd -M --bind %s --data-dir %s >/dev/null 2>&1 & ssyncdctl show mode"
-              .formatted(Host.onLoopback(1).get(0).address(), host.data());
+              .formatted(Host.onLoopback(1).get(0).address(), host.dataDirectory());
       assertThat(host.run("sh", "-c", start).assertSuccess().out()).isEqualTo("master\n");
     }
   }

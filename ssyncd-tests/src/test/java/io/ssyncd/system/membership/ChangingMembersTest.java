@@ -33,7 +33,7 @@ class ChangingMembersTest {
    * Returns a specification with four hosts, in which the first three are configured as a
    * three-member cluster without lb4.
    */
-  private ClusterSpec three() {
+  private ClusterSpec specWithThreeOfFourMembers() {
     ClusterSpec spec =
         ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
@@ -52,8 +52,8 @@ class ChangingMembersTest {
                     .findFirst());
   }
 
-  private static List<String> voters(DaemonMember asked) {
-    return asked
+  private static List<String> voters(DaemonMember queried) {
+    return queried
         .status()
         .map(
             status ->
@@ -66,7 +66,7 @@ class ChangingMembersTest {
 
   @Test
   void newMemberIsRejectedUntilAddedThenCatchesUpDespiteStaleConfig() throws IOException {
-    try (DaemonCluster cluster = three().build()) {
+    try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("client-", 1000);
       cluster.awaitSessions("f1", 1000);
@@ -82,8 +82,8 @@ class ChangingMembersTest {
       assertThat(fourth.runCtl("status").exit()).isEqualTo(2);
       assertThat(fourth.runCtl("member", "add", "lb4", fourth.address()).exit()).isEqualTo(75);
 
-      DaemonMember asked = cluster.member("lb1");
-      asked.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
+      DaemonMember queried = cluster.member("lb1");
+      queried.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
 
       cluster.awaitSessions("f1", 1000);
       for (DaemonMember member : cluster.members()) {
@@ -92,18 +92,18 @@ class ChangingMembersTest {
             () -> voters(member).equals(List.of("lb1", "lb2", "lb3", "lb4")));
       }
       assertThat(fourth.hasWarning("not-a-member")).isFalse();
-      assertThat(warning(asked, "members-differ").orElseThrow().path("text").asText())
+      assertThat(warning(queried, "members-differ").orElseThrow().path("text").asText())
           .contains("lb4 at " + fourth.address() + " is missing");
       assertThat(warning(fourth, "members-differ").orElseThrow().path("text").asText())
           .contains("lb1")
           .contains("lb3");
-      assertMemberListFits80Columns(asked);
+      assertMemberListFits80Columns(queried);
 
-      asked.kill();
-      asked.start();
+      queried.kill();
+      queried.start();
       cluster.awaitSessions("f1", 1000);
-      assertThat(voters(asked)).containsExactly("lb1", "lb2", "lb3", "lb4");
-      assertThat(asked.hasWarning("members-differ")).isTrue();
+      assertThat(voters(queried)).containsExactly("lb1", "lb2", "lb3", "lb4");
+      assertThat(queried.hasWarning("members-differ")).isTrue();
     }
   }
 
@@ -112,7 +112,7 @@ class ChangingMembersTest {
    * logged and receives no data.
    */
   private static void assertNonMemberIsLoggedAndIgnored(
-      DaemonCluster cluster, DaemonMember leader, DaemonMember stranger) {
+      DaemonCluster cluster, DaemonMember leader, DaemonMember nonMember) {
     final String term = leader.status().orElseThrow().path("term").asText();
     cluster.awaitThat(
         "the member that it knows names it",
@@ -120,25 +120,25 @@ class ChangingMembersTest {
             cluster
                 .member("lb2")
                 .output()
-                .contains(stranger.host().address() + " is not a member's address"));
+                .contains(nonMember.host().address() + " is not a member's address"));
     assertThat(voters(leader)).containsExactly(FIRST);
-    assertThat(stranger.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
+    assertThat(nonMember.status().orElseThrow().path("sessions").path("http").path("f1").asInt())
         .isZero();
     assertThat(leader.status().orElseThrow().path("term").asText()).isEqualTo(term);
   }
 
-  private static void assertMemberListFits80Columns(DaemonMember asked) throws IOException {
-    String table = asked.runCtl("members").assertSuccess().out();
+  private static void assertMemberListFits80Columns(DaemonMember queried) throws IOException {
+    String table = queried.runCtl("members").assertSuccess().out();
     assertThat(table.lines()).hasSize(5).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(table).contains("MEMBER").contains("leader").contains("lb4");
-    JsonNode members = JSON.readTree(asked.runCtl("-o", "json", "members").assertSuccess().out());
+    JsonNode members = JSON.readTree(queried.runCtl("-o", "json", "members").assertSuccess().out());
     assertThat(members.path("version").asInt()).isEqualTo(1);
     assertThat(members.path("members")).hasSize(4);
   }
 
   @Test
   void replacingAMemberUnderLoadLosesNoAcknowledgedSessions() {
-    try (DaemonCluster cluster = three().build()) {
+    try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("before-", 500);
       cluster.awaitSessions("f1", 500);
@@ -165,56 +165,56 @@ class ChangingMembersTest {
 
   @Test
   void removesRunningLeaderAndRejectsInvalidMembershipChanges() {
-    try (DaemonCluster cluster = three().build()) {
-      DaemonMember old = cluster.startPounds().start(FIRST).awaitLeader();
-      old.pound("f1").generateTraffic("client-", 300);
+    try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
+      DaemonMember oldLeader = cluster.startPounds().start(FIRST).awaitLeader();
+      oldLeader.pound("f1").generateTraffic("client-", 300);
       cluster.awaitSessions("f1", 300);
-      DaemonMember asked = cluster.followers().get(0);
-      assertInvalidUsageIsRejected(asked, cluster.member("lb4"));
+      DaemonMember queried = cluster.followers().get(0);
+      assertInvalidUsageIsRejected(queried, cluster.member("lb4"));
 
-      asked.runCtl("member", "remove", old.name()).assertSuccess();
+      queried.runCtl("member", "remove", oldLeader.name()).assertSuccess();
 
       cluster.awaitThat(
           "the removed daemon says so",
           () ->
-              old.hasWarning("not-a-member")
-                  && old.runCtl("show", "mode").out().equals("backup\n"));
-      assertThat(old.isAlive()).isTrue();
-      assertThat(old.hasWarning("no-quorum")).isFalse();
+              oldLeader.hasWarning("not-a-member")
+                  && oldLeader.runCtl("show", "mode").out().equals("backup\n"));
+      assertThat(oldLeader.isAlive()).isTrue();
+      assertThat(oldLeader.hasWarning("no-quorum")).isFalse();
       cluster.awaitThat(
           "another leads and has two members",
           () ->
-              voters(asked).size() == 2
-                  && asked
+              voters(queried).size() == 2
+                  && queried
                       .status()
                       .filter(s -> s.path("quorum").asBoolean())
-                      .filter(s -> !s.path("leader").asText().equals(old.name()))
+                      .filter(s -> !s.path("leader").asText().equals(oldLeader.name()))
                       .isPresent());
-      final String term = asked.status().orElseThrow().path("term").asText();
-      old.kill();
-      DaemonMember heir = cluster.awaitLeader();
-      heir.pound("f1").generateTraffic("after-", 100);
+      final String term = queried.status().orElseThrow().path("term").asText();
+      oldLeader.kill();
+      DaemonMember successor = cluster.awaitLeader();
+      successor.pound("f1").generateTraffic("after-", 100);
       cluster.awaitSessions("f1", 400);
-      assertThat(asked.status().orElseThrow().path("term").asText()).isEqualTo(term);
-      assertThat(heir.hasWarning("two-nodes")).isTrue();
+      assertThat(queried.status().orElseThrow().path("term").asText()).isEqualTo(term);
+      assertThat(successor.hasWarning("two-nodes")).isTrue();
 
       DaemonMember follower = cluster.followers().get(0);
       follower.kill();
-      ExternalCommand.Result refused = heir.runCtl("member", "remove", follower.name());
+      ExternalCommand.Result refused = successor.runCtl("member", "remove", follower.name());
       assertThat(refused.exit()).as(refused.err()).isEqualTo(75);
       assertThat(cluster.member("lb4").runCtl("members").exit()).isEqualTo(69);
     }
   }
 
-  private static void assertInvalidUsageIsRejected(DaemonMember asked, DaemonMember unknown) {
-    assertThat(asked.runCtl("member").exit()).isEqualTo(64);
-    assertThat(asked.runCtl("member", "add", "lb4").exit()).isEqualTo(64);
-    assertThat(asked.runCtl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
-    ExternalCommand.Result none = asked.runCtl("member", "remove", unknown.name());
+  private static void assertInvalidUsageIsRejected(DaemonMember queried, DaemonMember unknown) {
+    assertThat(queried.runCtl("member").exit()).isEqualTo(64);
+    assertThat(queried.runCtl("member", "add", "lb4").exit()).isEqualTo(64);
+    assertThat(queried.runCtl("member", "add", "lb4", "nowhere").exit()).isEqualTo(64);
+    ExternalCommand.Result none = queried.runCtl("member", "remove", unknown.name());
     assertThat(none.exit()).isEqualTo(64);
     assertThat(none.err()).contains("lb4", "not a member");
-    ExternalCommand.Result taken = asked.runCtl("member", "add", "lb4", asked.address());
+    ExternalCommand.Result taken = queried.runCtl("member", "add", "lb4", queried.address());
     assertThat(taken.exit()).isEqualTo(64);
-    assertThat(taken.err()).contains("the address of " + asked.name());
+    assertThat(taken.err()).contains("the address of " + queried.name());
   }
 }

@@ -106,13 +106,14 @@ class OneWayFaultTest {
     unblock(follower);
     assertThat(term(leader)).isEqualTo(term);
 
-    DaemonMember mute = leader;
-    block(mute, "output", toPort + " drop");
-    cluster.awaitThat("another member leads", () -> leads(follower) || leads(other));
-    cluster.awaitThat("the old leader follows", () -> term(mute) > term && !leads(mute));
+    DaemonMember blockedLeader = leader;
+    block(blockedLeader, "output", toPort + " drop");
+    cluster.awaitThat("another member leads", () -> isLeader(follower) || isLeader(other));
+    cluster.awaitThat(
+        "the old leader follows", () -> term(blockedLeader) > term && !isLeader(blockedLeader));
     recordRoles();
     assertLeaderStays();
-    unblock(mute);
+    unblock(blockedLeader);
     assertThat(term(leader)).isEqualTo(term);
   }
 
@@ -125,7 +126,7 @@ class OneWayFaultTest {
   }
 
   private void recordRoles() {
-    leader = cluster.members().stream().filter(OneWayFaultTest::leads).findFirst().orElseThrow();
+    leader = cluster.members().stream().filter(OneWayFaultTest::isLeader).findFirst().orElseThrow();
     List<DaemonMember> followers = new ArrayList<>(cluster.members());
     followers.remove(leader);
     follower = followers.get(0);
@@ -158,10 +159,10 @@ class OneWayFaultTest {
         .during(OBSERVATION)
         .atMost(DaemonCluster.TIMEOUT)
         .failFast("the leader was deposed", () -> term(leader) != term)
-        .until(() -> leads(leader));
+        .until(() -> isLeader(leader));
   }
 
-  private static boolean leads(DaemonMember member) {
+  private static boolean isLeader(DaemonMember member) {
     return hasQuorum(member) && status(member).path("role").asText().equals("leader");
   }
 

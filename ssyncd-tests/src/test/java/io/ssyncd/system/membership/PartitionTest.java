@@ -53,7 +53,7 @@ class PartitionTest {
         ClusterSpec.in(dir)
             .onHosts(network.hosts())
             .defaultElectionTimeout()
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     cluster.startPounds().start().awaitLeader();
@@ -96,11 +96,12 @@ class PartitionTest {
         "clients of another leader acknowledged",
         () ->
             followers.stream()
-                .filter(one -> ingests(one) && acknowledged.count(clients.keyPrefix(one)) >= SOME)
+                .filter(
+                    one -> isIngesting(one) && acknowledged.count(clients.keyPrefix(one)) >= SOME)
                 .findFirst());
   }
 
-  private static boolean ingests(DaemonMember member) {
+  private static boolean isIngesting(DaemonMember member) {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
@@ -108,7 +109,7 @@ class PartitionTest {
   void isolatedLeaderStopsIngestingAndReportsNoQuorum() throws Exception {
     long cut = System.nanoTime();
     network.isolate(leader);
-    cluster.awaitThat("the leader does not ingest any more", () -> !ingests(leader));
+    cluster.awaitThat("the leader does not ingest any more", () -> !isIngesting(leader));
     log.info(
         "cut off, the leader stopped ingesting after {} ms; the election time-out is 500 ms",
         (System.nanoTime() - cut) / 1_000_000);
@@ -121,7 +122,8 @@ class PartitionTest {
     network.reconnect(leader);
 
     cluster.awaitThat("its sessions are merged", () -> acknowledged.count("alone-") == SOME);
-    assertThat(RecoveryAssertions.check(cluster, acknowledged, clients)).isSameAs(successor);
+    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients))
+        .isSameAs(successor);
   }
 
   @Test
@@ -130,7 +132,7 @@ class PartitionTest {
     cluster.awaitThat("the leader misses it", () -> leader.runCtl("status").exit() == 1);
     awaitAcknowledged(leader);
     network.stopDroppingPackets(followers.get(0), leader);
-    RecoveryAssertions.check(cluster, acknowledged, clients);
+    RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 
   @Test
@@ -139,23 +141,23 @@ class PartitionTest {
       network.dropPackets(leader, follower);
     }
     awaitSuccessor();
-    cluster.awaitThat("the mute leader does not ingest any more", () -> !ingests(leader));
+    cluster.awaitThat("the mute leader does not ingest any more", () -> !isIngesting(leader));
     for (DaemonMember follower : followers) {
       network.stopDroppingPackets(leader, follower);
     }
-    RecoveryAssertions.check(cluster, acknowledged, clients);
+    RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 
   @Test
   void flappingLeaderLinkLosesNoAcknowledgedSession() throws Exception {
     network.flapLink(leader, 6, Duration.ofMillis(300));
-    RecoveryAssertions.check(cluster, acknowledged, clients);
+    RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 
   @Test
   void flappingFollowerLinkLosesNoAcknowledgedSession() throws Exception {
     network.flapLink(followers.get(0), 6, Duration.ofMillis(300));
     awaitAcknowledged(cluster.awaitLeader());
-    RecoveryAssertions.check(cluster, acknowledged, clients);
+    RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 }

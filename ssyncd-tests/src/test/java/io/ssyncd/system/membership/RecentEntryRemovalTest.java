@@ -47,11 +47,13 @@ class RecentEntryRemovalTest {
     network = BalancerNetwork.of(3);
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.addAddress(CLIENT);
-      rule(balancer, "-p tcp --dport 8001 -m recent --update --seconds 3600 --name BANNED -j DROP");
-      rule(balancer, "-p udp --dport 4107 -m recent --set --name OPEN -j DROP");
-      rule(balancer, "-p udp --dport 4108 -m recent --remove --name OPEN -j DROP");
-      rule(balancer, "-p tcp --dport 2222 -m recent --rcheck --seconds 3600 --name OPEN -j ACCEPT");
-      rule(balancer, "-p tcp --dport 2222 -j DROP");
+      addIptablesRule(
+          balancer, "-p tcp --dport 8001 -m recent --update --seconds 3600 --name BANNED -j DROP");
+      addIptablesRule(balancer, "-p udp --dport 4107 -m recent --set --name OPEN -j DROP");
+      addIptablesRule(balancer, "-p udp --dport 4108 -m recent --remove --name OPEN -j DROP");
+      addIptablesRule(
+          balancer, "-p tcp --dport 2222 -m recent --rcheck --seconds 3600 --name OPEN -j ACCEPT");
+      addIptablesRule(balancer, "-p tcp --dport 2222 -j DROP");
     }
     cluster =
         ClusterSpec.in(dir)
@@ -63,7 +65,7 @@ class RecentEntryRemovalTest {
             .build();
   }
 
-  private static void rule(NetworkNamespace balancer, String rule) throws Exception {
+  private static void addIptablesRule(NetworkNamespace balancer, String rule) throws Exception {
     balancer.run("bash", "-c", "iptables-legacy -w -A INPUT " + rule);
   }
 
@@ -102,11 +104,11 @@ class RecentEntryRemovalTest {
 
   private void assertUnbanPersists(Duration time) throws Exception {
     assertThat(isDropped(leader, 8001)).isFalse();
-    command(leader, "+" + CLIENT);
+    writeToBannedTable(leader, "+" + CLIENT);
     awaitEverywhere("BANNED", true);
     assertThat(isDropped(leader, 8001)).isTrue();
 
-    command(leader, "-" + CLIENT);
+    writeToBannedTable(leader, "-" + CLIENT);
 
     assertClientStaysAbsent("BANNED", time);
     for (DaemonMember member : cluster.members()) {
@@ -133,11 +135,11 @@ class RecentEntryRemovalTest {
    */
   @Test
   void returningLeaderDoesNotRestoreBanRemovedWhileItWasDown() throws Exception {
-    command(leader, "+" + CLIENT);
+    writeToBannedTable(leader, "+" + CLIENT);
     awaitEverywhere("BANNED", true);
     leader.kill();
     DaemonMember successor = cluster.awaitLeader();
-    command(successor, "-" + CLIENT);
+    writeToBannedTable(successor, "-" + CLIENT);
     cluster.awaitCount("recent", "BANNED", 0);
     assertThat(containsClient(leader, "BANNED")).isTrue();
 
@@ -164,11 +166,12 @@ class RecentEntryRemovalTest {
     cluster.awaitCount("recent", table, 0);
   }
 
-  private void awaitEverywhere(String table, boolean there) {
+  private void awaitEverywhere(String table, boolean present) {
     cluster.awaitThat(
-        CLIENT + (there ? " in " : " out of ") + table,
+        CLIENT + (present ? " in " : " out of ") + table,
         () ->
-            cluster.members().stream().allMatch(member -> containsClient(member, table) == there));
+            cluster.members().stream()
+                .allMatch(member -> containsClient(member, table) == present));
   }
 
   private static boolean containsClient(DaemonMember member, String table) {
@@ -180,7 +183,7 @@ class RecentEntryRemovalTest {
     }
   }
 
-  private static void command(DaemonMember member, String command) throws IOException {
+  private static void writeToBannedTable(DaemonMember member, String command) throws IOException {
     Files.writeString(network.of(member).recentTablesDirectory().resolve("BANNED"), command + "\n");
   }
 
@@ -193,13 +196,13 @@ class RecentEntryRemovalTest {
    * allowed connection is refused immediately and a dropped connection times out.
    */
   private static boolean isDropped(DaemonMember member, int port) throws Exception {
-    String answer =
+    String output =
         network
             .of(member)
             .run(
                 "bash",
                 "-c",
                 "timeout 1 bash -c '>/dev/tcp/" + CLIENT + "/" + port + "' 2>&1; echo ended $?");
-    return answer.endsWith("ended 124");
+    return output.endsWith("ended 124");
   }
 }

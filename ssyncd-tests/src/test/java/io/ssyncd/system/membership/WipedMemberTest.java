@@ -80,16 +80,16 @@ class WipedMemberTest {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SOME);
       cluster.awaitSessions("f1", SOME);
-      DaemonMember hurt = cluster.followers().get(0);
-      hurt.kill();
-      final Path log = deleteLogAndSnapshots(hurt);
+      DaemonMember damaged = cluster.followers().get(0);
+      damaged.kill();
+      final Path log = deleteLogAndSnapshots(damaged);
 
-      assertThat(hurt.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
-      String way = "mv " + log + " " + log + ".damaged";
-      assertThat(hurt.output()).contains("acknowledged index", "lost data", way);
+      assertThat(damaged.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
+      String recoveryCommand = "mv " + log + " " + log + ".damaged";
+      assertThat(damaged.output()).contains("acknowledged index", "lost data", recoveryCommand);
 
-      ExternalCommand.run(List.of(way.split(" "))).assertSuccess();
-      hurt.start();
+      ExternalCommand.run(List.of(recoveryCommand.split(" "))).assertSuccess();
+      damaged.start();
       cluster.awaitSessions("f1", SOME);
       leader.pound("f1").generateTraffic("after-", SOME);
       cluster.awaitSessions("f1", 2 * SOME);

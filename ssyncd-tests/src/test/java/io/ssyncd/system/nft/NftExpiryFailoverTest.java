@@ -79,13 +79,13 @@ class NftExpiryFailoverTest {
       NetworkNamespace first = network.namespaces().get(0);
       NetworkNamespace second = network.namespaces().get(1);
       for (NetworkNamespace balancer : List.of(first, second)) {
-        L4Farm.loadNftRules(balancer, rules());
+        L4Farm.loadNftRules(balancer, writeRuleset());
       }
       farm.assignVip(first);
       cluster.start();
       DaemonMember leader = cluster.awaitLeader();
       List<String> idle = L4Farm.clientAddresses(MANY, 0);
-      L4Farm.loadNftRules(first, elements(idle));
+      L4Farm.loadNftRules(first, writeElementsScript(idle));
       List<String> busy = L4Farm.clientAddresses(0, 200);
       cluster.awaitCount("nft", IDLE, MANY);
       long until = System.nanoTime() + Duration.ofSeconds(15).toNanos();
@@ -101,12 +101,12 @@ class NftExpiryFailoverTest {
       Collections.shuffle(idle, random);
       List<String> some = idle.subList(0, SAMPLE);
       // Compare the active clients first, because their elements expire sooner.
-      compare(BUSY, busy, first, second, "2001:db8:9::f", BUSY_LIFE, BUSY_MS);
-      compare(IDLE, some, first, second, "10.9.255.", IDLE_LIFE, EXACT_MS);
+      assertExpiryTimesPreserved(BUSY, busy, first, second, "2001:db8:9::f", BUSY_LIFE, BUSY_MS);
+      assertExpiryTimesPreserved(IDLE, some, first, second, "10.9.255.", IDLE_LIFE, EXACT_MS);
     }
   }
 
-  private static void compare(
+  private static void assertExpiryTimesPreserved(
       String map,
       List<String> clients,
       NetworkNamespace last,
@@ -132,7 +132,7 @@ class NftExpiryFailoverTest {
    * Writes the example ruleset with a one-minute timeout for the map of active clients, so that a
    * tenth of the timeout passes quickly.
    */
-  private Path rules() throws IOException {
+  private Path writeRuleset() throws IOException {
     String text = Files.readString(NftExample.RULES);
     int busy = text.indexOf("map clients6");
     return Files.writeString(
@@ -144,7 +144,7 @@ class NftExpiryFailoverTest {
    * Writes an nft script that adds a map element for each client, expiring after five to ten
    * minutes.
    */
-  private Path elements(List<String> clients) throws IOException {
+  private Path writeElementsScript(List<String> clients) throws IOException {
     String elements =
         clients.stream()
             .map(

@@ -50,7 +50,7 @@ class NftFarmTest {
   private L4Farm farm;
 
   @BeforeEach
-  void build() throws Exception {
+  void createFarm() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     log.info("seed {}", seed);
     network = BalancerNetwork.of(3);
@@ -58,7 +58,7 @@ class NftFarmTest {
   }
 
   @AfterEach
-  void remove() throws Exception {
+  void tearDown() throws Exception {
     if (farm != null) {
       farm.close();
     }
@@ -144,7 +144,7 @@ class NftFarmTest {
       cluster.start("lb2", "w1");
       cluster.awaitThat(
           "the standby leads, and says why the address is not to come",
-          () -> trackWhy(standby).matches("(?s).*still empty.* lb1 .*may be serving.*"));
+          () -> trackFileReason(standby).matches("(?s).*still empty.* lb1 .*may be serving.*"));
 
       cluster.start("lb1");
       cluster.awaitThat(
@@ -159,7 +159,7 @@ class NftFarmTest {
     }
   }
 
-  private static String trackWhy(DaemonMember member) {
+  private static String trackFileReason(DaemonMember member) {
     return member.status().map(s -> s.path("keepalived").path("trackWhy").asText()).orElse("");
   }
 
@@ -187,9 +187,9 @@ class NftFarmTest {
   @Test
   void clientsKeepTheirBackendDuringMigrationFromIptables() throws Exception {
     clients.subList(100, clients.size()).clear();
-    NetworkNamespace old = network.namespaces().get(0);
+    NetworkNamespace iptablesBalancer = network.namespaces().get(0);
     String rules = RULES.resolve("iptables-farm").toAbsolutePath().toString();
-    old.run("iptables-legacy-restore", rules);
+    iptablesBalancer.run("iptables-legacy-restore", rules);
     L4Farm.loadNftRules(network.namespaces().get(1), NftExample.RULES);
     ClusterSpec spec =
         spec()
@@ -204,9 +204,9 @@ class NftFarmTest {
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
 
       for (String table : List.of("mangle", "nat")) {
-        old.run("iptables-legacy", "-w", "-t", table, "-F");
+        iptablesBalancer.run("iptables-legacy", "-w", "-t", table, "-F");
       }
-      L4Farm.loadNftRules(old, NftExample.RULES);
+      L4Farm.loadNftRules(iptablesBalancer, NftExample.RULES);
       cluster.start();
       cluster.awaitCount("nft", "inet shop clients4", 100);
       assertFailoverKeepsBackends(cluster, "lb2", "lb1", before);

@@ -137,9 +137,9 @@ class NftOperatorTest {
 
   @Test
   void showAndCountReportNoRecordsForUnknownMap() {
-    for (String verb : List.of("show", "count")) {
-      assertThat(follower.runCtl(verb, "nft", MAP).assertSuccess().err()).isEmpty();
-      assertThat(follower.runCtl(verb, "nft", "inet shop typo").assertSuccess().err())
+    for (String command : List.of("show", "count")) {
+      assertThat(follower.runCtl(command, "nft", MAP).assertSuccess().err()).isEmpty();
+      assertThat(follower.runCtl(command, "nft", "inet shop typo").assertSuccess().err())
           .contains("no records", "inet shop typo");
     }
   }
@@ -158,34 +158,34 @@ class NftOperatorTest {
     runAndCheckSchema("clear", "clear", "nft", "--yes");
   }
 
-  private JsonNode runAndCheckSchema(String section, String... verb) throws IOException {
+  private JsonNode runAndCheckSchema(String section, String... command) throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
-    arguments.addAll(List.of(verb));
-    ExternalCommand.Result answer =
+    arguments.addAll(List.of(command));
+    ExternalCommand.Result result =
         follower.runCtl(arguments.toArray(String[]::new)).assertSuccess();
-    JsonNode document = JSON.readTree(answer.out());
-    JsonSchema.of(section).check(document);
+    JsonNode document = JSON.readTree(result.out());
+    JsonSchema.of(section).assertValid(document);
     return document;
   }
 
   @Test
   void purgeAndClearRemoveElementsFromEveryKernel() {
     follower.runCtl("write", "nft").assertSuccess();
-    cluster.awaitThat("in the follower's kernel", () -> holds(follower, "10.9.1.1"));
+    cluster.awaitThat("in the follower's kernel", () -> kernelHasClient(follower, "10.9.1.1"));
 
     assertThat(follower.runCtl("purge", "--address", "10.9.1.1", "--yes").assertSuccess().out())
         .startsWith("purged 2 records: ")
         .doesNotContain("NOT");
     cluster.awaitThat(
         "out of all kernels",
-        () -> cluster.members().stream().noneMatch(m -> holds(m, "10.9.1.1")));
-    assertThat(holds(leader, "10.9.1.2")).isTrue();
+        () -> cluster.members().stream().noneMatch(m -> kernelHasClient(m, "10.9.1.1")));
+    assertThat(kernelHasClient(leader, "10.9.1.2")).isTrue();
 
     assertThat(leader.runCtl("clear", "nft", MAP, "--yes").assertSuccess().err())
         .contains("map " + MAP + ": 1 elements removed");
     cluster.awaitThat(
         "all maps are empty",
-        () -> cluster.members().stream().noneMatch(m -> holds(m, "10.9.1.2")));
+        () -> cluster.members().stream().noneMatch(m -> kernelHasClient(m, "10.9.1.2")));
     cluster.awaitCount("nft", MAP, 0);
   }
 
@@ -193,11 +193,11 @@ class NftOperatorTest {
   void dryRunReportsPendingWritesWithoutChangingTheKernel() throws Exception {
     assertThat(follower.runCtl("write", "nft", MAP, "--dry-run").assertSuccess().err())
         .contains("nft " + MAP + ": 2 to write", "would write ");
-    assertThat(holds(follower, "10.9.1.1")).isFalse();
+    assertThat(kernelHasClient(follower, "10.9.1.1")).isFalse();
 
     assertThat(follower.runCtl("write", "nft").assertSuccess().out())
         .isEqualTo("nft data written\n");
-    assertThat(holds(follower, "10.9.1.1")).isTrue();
+    assertThat(kernelHasClient(follower, "10.9.1.1")).isTrue();
   }
 
   @Test
@@ -214,7 +214,7 @@ class NftOperatorTest {
     assertThat(follower.hasWarning("not-written")).isFalse();
   }
 
-  private static boolean holds(DaemonMember member, String client) {
+  private static boolean kernelHasClient(DaemonMember member, String client) {
     try {
       return network.of(member).run("nft", "list ruleset").contains(client + " expires");
     } catch (IOException e) {

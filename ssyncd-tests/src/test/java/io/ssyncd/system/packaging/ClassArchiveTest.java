@@ -40,12 +40,14 @@ class ClassArchiveTest {
     assertProgramsPrintVersion();
     // The launcher creates the CDS archives in the background at the lowest priority, so allow
     // several minutes.
-    await().atMost(Duration.ofMinutes(5)).until(() -> archives().size() == 2 && !isMaking());
+    await()
+        .atMost(Duration.ofMinutes(5))
+        .until(() -> archives().size() == 2 && !isArchiveCreationRunning());
     assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
     assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
   }
 
-  private boolean isMaking() throws IOException {
+  private boolean isArchiveCreationRunning() throws IOException {
     try (Stream<Path> files = Files.list(home.resolve("lib/cds"))) {
       return files.anyMatch(file -> file.getFileName().toString().startsWith("making"));
     }
@@ -75,7 +77,7 @@ class ClassArchiveTest {
 
   private void assertProgramsPrintVersion() throws Exception {
     for (String program : List.of("ssyncdctl", "ssyncd")) {
-      assertThat(finish(builder(program), 0)).as(program).matches("ssyncd \\d\\S+\n");
+      assertThat(runExpectingExit(builder(program), 0)).as(program).matches("ssyncd \\d\\S+\n");
     }
   }
 
@@ -85,7 +87,7 @@ class ClassArchiveTest {
     ProcessBuilder builder = builder(program);
     String options = program.toUpperCase(Locale.ROOT) + "_JAVA_OPTS";
     builder.environment().put(options, "-Xlog:class+load:file=" + log);
-    finish(builder, 0);
+    runExpectingExit(builder, 0);
     try (Stream<String> lines = Files.lines(log)) {
       return lines.filter(line -> line.contains(type)).findFirst().orElse("");
     }
@@ -112,10 +114,10 @@ class ClassArchiveTest {
   }
 
   private void run(List<String> command, int exit) throws Exception {
-    finish(new ProcessBuilder(command), exit);
+    runExpectingExit(new ProcessBuilder(command), exit);
   }
 
-  private static String finish(ProcessBuilder builder, int exit) throws Exception {
+  private static String runExpectingExit(ProcessBuilder builder, int exit) throws Exception {
     Process process = builder.redirectErrorStream(true).start();
     process.getOutputStream().close();
     String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

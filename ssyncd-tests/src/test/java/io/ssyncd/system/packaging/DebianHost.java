@@ -25,7 +25,7 @@ final class DebianHost implements AutoCloseable {
    * The script that starts the container. Its init process reaps orphans, and exits after 30
    * minutes if the test never closes the host.
    */
-  private static final String BEGIN =
+  private static final String START_SCRIPT =
       """
       set -e
       mkdir -p "$1/changes" "$1/work" "$1/root"
@@ -41,7 +41,7 @@ final class DebianHost implements AutoCloseable {
    * An apt configuration that answers prompts automatically: confirm every action, and keep
    * modified configuration files.
    */
-  private static final String ANSWERS =
+  private static final String APT_CONFIG =
       """
       APT::Get::Assume-Yes "true";
       DPkg::Options { "--force-confold"; "--force-unsafe-io"; };
@@ -69,10 +69,10 @@ final class DebianHost implements AutoCloseable {
     String lower = below.stream().map(Path::toString).collect(Collectors.joining(":"));
     List<String> begin = new ArrayList<>(before);
     begin.addAll(List.of("unshare", "--mount", "--pid", "--fork", "--kill-child"));
-    begin.addAll(List.of("sh", "-c", BEGIN, "sh", dir.toString(), lower));
+    begin.addAll(List.of("sh", "-c", START_SCRIPT, "sh", dir.toString(), lower));
     this.holder = new ProcessBuilder(begin).redirectErrorStream(true).start();
-    BufferedReader said = holder.inputReader();
-    String first = said.readLine();
+    BufferedReader output = holder.inputReader();
+    String first = output.readLine();
     if (!"begun".equals(first)) {
       throw new IOException("no host in " + dir + ": " + first);
     }
@@ -87,7 +87,7 @@ final class DebianHost implements AutoCloseable {
    * Bootstraps a minimal Debian with systemd installed, to serve as the lowest overlay layer of
    * every host.
    */
-  static Path bare(Path root) throws IOException {
+  static Path bootstrapBaseLayer(Path root) throws IOException {
     ExternalCommand.run(
             root.getParent(),
             List.of(
@@ -107,7 +107,7 @@ final class DebianHost implements AutoCloseable {
             .lines()
             .filter(line -> !line.startsWith("Acquire::IndexTargets"))
             .collect(Collectors.joining("\n"));
-    Files.writeString(root.resolve("etc/apt/apt.conf.d/90test"), ANSWERS + acquire + "\n");
+    Files.writeString(root.resolve("etc/apt/apt.conf.d/90test"), APT_CONFIG + acquire + "\n");
     Path systemctl = root.resolve("usr/bin/systemctl");
     Files.move(systemctl, systemctl.resolveSibling("systemctl.real"));
     ExternalCommand.run(List.of("cp", "src/test/resources/debian/systemctl", systemctl.toString()))
@@ -136,7 +136,7 @@ final class DebianHost implements AutoCloseable {
 
   /** Runs a shell command on this host as root, in root's home directory. */
   ExternalCommand.Result run(String command) {
-    return ExternalCommand.run(Path.of("."), inside("cd; " + command), COMMAND_TIMEOUT);
+    return ExternalCommand.run(Path.of("."), commandInContainer("cd; " + command), COMMAND_TIMEOUT);
   }
 
   /**
@@ -144,13 +144,14 @@ final class DebianHost implements AutoCloseable {
    */
   Process start(String command) {
     try {
-      return new ProcessBuilder(inside("exec " + command + " 2>>/root/complaints")).start();
+      return new ProcessBuilder(commandInContainer("exec " + command + " 2>>/root/complaints"))
+          .start();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private List<String> inside(String command) {
+  private List<String> commandInContainer(String command) {
     List<String> words = new ArrayList<>(enter);
     words.addAll(List.of("sh", "-c", command));
     return words;

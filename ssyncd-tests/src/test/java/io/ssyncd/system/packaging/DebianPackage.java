@@ -17,7 +17,7 @@ import java.util.zip.GZIPInputStream;
  * @param file the path of the {@code .deb} file
  */
 record DebianPackage(Path file) {
-  static DebianPackage built(String name) throws IOException {
+  static DebianPackage fromCurrentBuild(String name) throws IOException {
     Path target = Distribution.currentBuild().home().getParent();
     try (Stream<Path> files = Files.list(target)) {
       return files
@@ -30,7 +30,7 @@ record DebianPackage(Path file) {
   }
 
   /** Returns the contents of the named file from the package's control archive. */
-  String control(String name) {
+  String readControlFile(String name) {
     return ExternalCommand.run(List.of("dpkg-deb", "-I", file.toString(), name))
         .assertSuccess()
         .out();
@@ -46,7 +46,7 @@ record DebianPackage(Path file) {
   }
 
   /** Returns the text of a file in the package, decompressed if its name ends in {@code .gz}. */
-  String text(String path) throws IOException {
+  String readFile(String path) throws IOException {
     try (InputStream in = Files.newInputStream(tree().resolve(path));
         InputStream text = path.endsWith(".gz") ? new GZIPInputStream(in) : in) {
       return new String(text.readAllBytes(), StandardCharsets.UTF_8);
@@ -66,7 +66,7 @@ record DebianPackage(Path file) {
    * Builds a copy of this package with a higher version and renamed jars, so that an upgrade
    * deletes the jars that a running daemon uses.
    */
-  DebianPackage newer(Path to) {
+  DebianPackage buildNewerVersion(Path to) {
     String script =
         """
         set -e

@@ -36,7 +36,7 @@ class PackageFilesTest {
   @ParameterizedTest
   @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
   void packagedFilesAreOwnedByRootAndShareOneTimestamp(String name) throws IOException {
-    List<String> files = DebianPackage.built(name).files();
+    List<String> files = DebianPackage.fromCurrentBuild(name).files();
     assertThat(files)
         .hasSizeGreaterThan(10)
         .allMatch(line -> line.matches("(-rw-r--r--|[-d]rwxr-xr-x|l\\S+) root/root .*"));
@@ -46,13 +46,13 @@ class PackageFilesTest {
   @ParameterizedTest
   @ValueSource(strings = {"ssyncd", "ssyncd-dkms"})
   void changelogStartsWithThePackageVersion(String name) throws IOException {
-    DebianPackage built = DebianPackage.built(name);
-    assertThat(built.text(DOC + name + "/changelog.gz"))
+    DebianPackage built = DebianPackage.fromCurrentBuild(name);
+    assertThat(built.readFile(DOC + name + "/changelog.gz"))
         .startsWith(name + " (" + field(built, "Version") + ") ");
   }
 
   private static String field(DebianPackage of, String name) {
-    return of.control("control")
+    return of.readControlFile("control")
         .lines()
         .filter(line -> line.startsWith(name + ": "))
         .map(line -> line.substring(name.length() + 2))
@@ -62,7 +62,7 @@ class PackageFilesTest {
 
   @Test
   void configurationFileIsMarkedAsConffile() throws IOException {
-    assertThat(DebianPackage.built("ssyncd").control("conffiles"))
+    assertThat(DebianPackage.fromCurrentBuild("ssyncd").readControlFile("conffiles"))
         .isEqualTo("/etc/ssyncd/ssyncd.conf\n");
   }
 
@@ -72,17 +72,19 @@ class PackageFilesTest {
    */
   @Test
   void systemdUnitStartsThePackagedExecutable() throws IOException {
-    assertThat(DebianPackage.built("ssyncd").text("usr/lib/systemd/system/ssyncd.service"))
+    assertThat(
+            DebianPackage.fromCurrentBuild("ssyncd")
+                .readFile("usr/lib/systemd/system/ssyncd.service"))
         .contains("\nExecStart=/usr/share/ssyncd/bin/ssyncd ")
         .doesNotContain("/opt/ssyncd/");
   }
 
   @Test
   void copyrightFileCoversEveryBundledLibrary() throws IOException {
-    DebianPackage built = DebianPackage.built("ssyncd");
+    DebianPackage built = DebianPackage.fromCurrentBuild("ssyncd");
     List<PathMatcher> named =
         Pattern.compile("[a-z][\\w-]*\\*\\.jar")
-            .matcher(built.text(DOC + "ssyncd/copyright"))
+            .matcher(built.readFile(DOC + "ssyncd/copyright"))
             .results()
             .map(MatchResult::group)
             .map(pattern -> FileSystems.getDefault().getPathMatcher("glob:" + pattern))

@@ -32,7 +32,7 @@ class PackageTest {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes a Debian");
     assumeTrue(ExternalCommand.find("mmdebstrap").isPresent(), "there is an mmdebstrap");
     dir = Files.createTempDirectory("debian");
-    bare = List.of(DebianHost.bare(dir.resolve("bare")));
+    bare = List.of(DebianHost.bootstrapBaseLayer(dir.resolve("bare")));
   }
 
   @AfterAll
@@ -57,12 +57,12 @@ class PackageTest {
             "guides/install.md");
     try (PackagedCluster cluster = new PackagedCluster(dir, bare)) {
       for (String step : page.steps()) {
-        cluster.prepare(step);
+        cluster.prepareStep(step);
         for (Runbook.Line line : page.commands(step)) {
           log.info("{}", line);
           cluster.runCommand(line);
         }
-        cluster.check(step);
+        cluster.assertStateAfterStep(step);
       }
     }
   }
@@ -94,7 +94,8 @@ class PackageTest {
   @Test
   void dkmsBuildsTheModuleForTheInstalledKernel() throws IOException {
     try (DebianHost host = new DebianHost(dir.resolve("dkms"), bare)) {
-      Files.copy(DebianPackage.built("ssyncd-dkms").file(), host.path("/root/module.deb"));
+      Files.copy(
+          DebianPackage.fromCurrentBuild("ssyncd-dkms").file(), host.path("/root/module.deb"));
       // The package's declared dependencies plus the kernel headers must be enough to build the
       // module.
       host.run("apt-get install --no-install-recommends ./module.deb linux-headers-amd64")
@@ -117,7 +118,8 @@ class PackageTest {
     try (DebianHost host = new DebianHost(dir.resolve("lintian"), bare)) {
       host.run("apt-get install --no-install-recommends lintian").assertSuccess();
       for (String name : List.of("ssyncd", "ssyncd-dkms")) {
-        Files.copy(DebianPackage.built(name).file(), host.path("/root/" + name + "_all.deb"));
+        Files.copy(
+            DebianPackage.fromCurrentBuild(name).file(), host.path("/root/" + name + "_all.deb"));
         ExternalCommand.Result found = host.run("lintian --fail-on warning " + name + "_all.deb");
         log.info("lintian of {}:\n{}{}", name, found.out(), found.err());
         assertThat(found.exit()).as(found.out() + found.err()).isZero();

@@ -69,7 +69,7 @@ final class PackagedCluster implements AutoCloseable {
 
   PackagedCluster(Path dir, List<Path> bare) throws IOException, InterruptedException {
     ca = Files.createDirectory(dir.resolve("ca"));
-    script(
+    writeScript(
         ca.resolve("scp"),
         """
         shift
@@ -78,8 +78,8 @@ final class PackagedCluster implements AutoCloseable {
         cp -p $files "%s/${1%%%%:*}${1#*:}"
         """
             .formatted(ca));
-    DebianPackage built = DebianPackage.built("ssyncd");
-    DebianPackage newer = built.newer(dir.resolve("newer.deb"));
+    DebianPackage built = DebianPackage.fromCurrentBuild("ssyncd");
+    DebianPackage newer = built.buildNewerVersion(dir.resolve("newer.deb"));
     List<Path> fetched = layersAfterRunning(dir.resolve("fetched"), bare, FETCH);
     List<Path> prepared = layersAfterRunning(dir.resolve("prepared"), fetched, PREPARE);
     network = BalancerNetwork.of(3);
@@ -104,17 +104,17 @@ final class PackagedCluster implements AutoCloseable {
     }
   }
 
-  private static void script(Path file, String text) throws IOException {
+  private static void writeScript(Path file, String text) throws IOException {
     Files.createDirectories(file.getParent());
     Files.writeString(file, "#!/bin/sh\nset -e\n" + text);
     assertThat(file.toFile().setExecutable(true)).isTrue();
   }
 
   /** Establishes the preconditions that the guide assumes at the start of the given step. */
-  void prepare(String step) throws IOException {
+  void prepareStep(String step) throws IOException {
     if (step.equals("Set up keepalived")) {
       for (String name : hosts.keySet()) {
-        pounds.put(name, pound(hosts.get(name)));
+        pounds.put(name, startPound(hosts.get(name)));
       }
       hosts.forEach(
           (name, host) ->
@@ -137,7 +137,7 @@ final class PackagedCluster implements AutoCloseable {
     ExternalCommand.run(List.of("cp", "-r", from.toString(), to.toString())).assertSuccess();
   }
 
-  private static Process pound(DebianHost host) throws IOException {
+  private static Process startPound(DebianHost host) throws IOException {
     Path jar;
     try (var jars =
         Files.newDirectoryStream(
@@ -263,7 +263,7 @@ final class PackagedCluster implements AutoCloseable {
   }
 
   /** Asserts the expected state after all commands of a guide's step have run. */
-  void check(String step) {
+  void assertStateAfterStep(String step) {
     if (step.equals("Install")) {
       assertClassArchivesBuiltFrom("ssyncd-cli-1.1.0.jar");
       host("lb1")

@@ -79,7 +79,7 @@ final class TutorialHosts implements AutoCloseable {
           host.path("/usr/local/bin/editor"),
           StandardCopyOption.COPY_ATTRIBUTES);
     }
-    Path built = DebianPackage.built("ssyncd").file();
+    Path built = DebianPackage.fromCurrentBuild("ssyncd").file();
     Files.copy(built, host("ca").path("/root/" + built.getFileName()));
   }
 
@@ -121,9 +121,9 @@ final class TutorialHosts implements AutoCloseable {
     if (command.startsWith("scp -p ")) {
       copy(host, command);
     } else if (command.equals("ssyncdctl health") || command.equals("ssyncdctl status")) {
-      log.info("{}", untilSuccess(host, command));
+      log.info("{}", retryUntilSuccess(host, command));
     } else if (command.equals("ssyncdctl switch master")) {
-      log.info("{}", untilSuccess(host, command));
+      log.info("{}", retryUntilSuccess(host, command));
       await("lb1 holds the VIP").atMost(TIMEOUT).until(this::vipHolders, List.of("lb1")::equals);
     } else if (command.equals("ssyncdctl show nft")) {
       await("both clients are replicated")
@@ -142,7 +142,7 @@ final class TutorialHosts implements AutoCloseable {
     }
   }
 
-  private static String untilSuccess(DebianHost host, String command) {
+  private static String retryUntilSuccess(DebianHost host, String command) {
     return await(command)
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofSeconds(1))

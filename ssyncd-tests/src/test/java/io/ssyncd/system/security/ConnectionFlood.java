@@ -17,14 +17,14 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Opens 200 connections a second to each given test member, from another local address. Each
- * connection sends the same payload and stays open until {@value #OPEN} newer connections exist.
- * Stops automatically after {@value #MOST} connections.
+ * connection sends the same payload and stays open until {@value #MAX_OPEN_CONNECTIONS} newer
+ * connections exist. Stops automatically after {@value #MAX_CONNECTIONS} connections.
  */
 final class ConnectionFlood implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ConnectionFlood.class);
   private static final int EVERY_MILLIS = 5;
-  private static final int MOST = 60_000;
-  private static final int OPEN = 1_000;
+  private static final int MAX_CONNECTIONS = 60_000;
+  private static final int MAX_OPEN_CONNECTIONS = 1_000;
 
   private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
   private final Deque<Socket> open = new ArrayDeque<>();
@@ -37,7 +37,7 @@ final class ConnectionFlood implements AutoCloseable {
     this.payload = payload;
   }
 
-  static ConnectionFlood begin(List<DaemonMember> members, String from, byte[] payload) {
+  static ConnectionFlood start(List<DaemonMember> members, String from, byte[] payload) {
     ConnectionFlood flood = new ConnectionFlood(from, payload);
     var unused =
         flood.thread.scheduleAtFixedRate(
@@ -46,7 +46,7 @@ final class ConnectionFlood implements AutoCloseable {
   }
 
   private void connect(DaemonMember to) {
-    if (made.get() >= MOST) {
+    if (made.get() >= MAX_CONNECTIONS) {
       thread.shutdown();
       return;
     }
@@ -60,7 +60,7 @@ final class ConnectionFlood implements AutoCloseable {
     } catch (IOException refused) {
       log.trace("{} is down, or hung up", to.name(), refused);
     }
-    if (open.size() > OPEN) {
+    if (open.size() > MAX_OPEN_CONNECTIONS) {
       close(open.remove());
     }
   }
@@ -74,7 +74,7 @@ final class ConnectionFlood implements AutoCloseable {
   }
 
   /** Returns the number of connections established so far. */
-  int made() {
+  int connectionCount() {
     return made.get();
   }
 

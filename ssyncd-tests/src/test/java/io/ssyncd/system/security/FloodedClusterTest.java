@@ -58,8 +58,8 @@ class FloodedClusterTest {
       cluster.awaitSessions("f1", SESSIONS);
       DaemonMember restarted = cluster.followers().get(0);
       try (ConnectionFlood flood =
-          ConnectionFlood.begin(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
-        cluster.awaitThat("the flood is there", () -> flood.made() > 1000);
+          ConnectionFlood.start(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
+        cluster.awaitThat("the flood is there", () -> flood.connectionCount() > 1000);
         restarted.kill();
         leader.pound("f1").generateTraffic("meanwhile-", SESSIONS);
 

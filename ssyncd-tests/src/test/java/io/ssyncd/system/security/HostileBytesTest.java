@@ -38,9 +38,9 @@ import org.slf4j.LoggerFactory;
 class HostileBytesTest {
   private static final Logger log = LoggerFactory.getLogger(HostileBytesTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
-  private static final int STRANGERS = 1_000;
+  private static final int CONNECTIONS = 1_000;
   private static final int CONNECT_MS = 5_000;
-  private static final Duration ANSWER = Duration.ofSeconds(20);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(20);
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
@@ -101,12 +101,12 @@ class HostileBytesTest {
   void thousandUnauthenticatedConnectionsDoNotBlockMembers() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
     Random random = new Random(SEED);
-    List<Socket> strangers = new ArrayList<>();
+    List<Socket> connections = new ArrayList<>();
     try {
-      for (int i = 0; i < STRANGERS; i++) {
+      for (int i = 0; i < CONNECTIONS; i++) {
         byte[] noise = new byte[random.nextInt(1, 2_000)];
         random.nextBytes(noise);
-        strangers.add(connectAndSend(leader, noise));
+        connections.add(connectAndSend(leader, noise));
       }
       assertThat(leader.runCtl("start", "http", "f8").assertSuccess().out()).contains("http farm");
       cluster.awaitConvergence();
@@ -115,8 +115,8 @@ class HostileBytesTest {
       back.start();
       cluster.awaitConvergence();
     } finally {
-      for (Socket stranger : strangers) {
-        stranger.close();
+      for (Socket connection : connections) {
+        connection.close();
       }
     }
   }
@@ -153,20 +153,21 @@ class HostileBytesTest {
             "{\"verb\":\"no such\\u0000thing\"}\n".getBytes(StandardCharsets.UTF_8),
             (" ".repeat(100_000) + "\n").getBytes(StandardCharsets.UTF_8),
             ("[".repeat(50_000) + "\n").getBytes(StandardCharsets.UTF_8))) {
-      String answer =
+      String response =
           new String(
-              ControlCall.sendRaw(leader.controlSocket(), request, ANSWER), StandardCharsets.UTF_8);
+              ControlCall.sendRaw(leader.controlSocket(), request, RESPONSE_TIMEOUT),
+              StandardCharsets.UTF_8);
 
-      assertThat(answer).contains("\"exit\":64").contains("\"error\":");
+      assertThat(response).contains("\"exit\":64").contains("\"error\":");
     }
   }
 
   @Test
   void rejectsFarmNameOf200Characters() {
-    var answer = leader.runCtl("start", "http", "f".repeat(200));
+    var response = leader.runCtl("start", "http", "f".repeat(200));
 
-    assertThat(answer.exit()).isEqualTo(64);
-    assertThat(answer.err()).containsPattern("1 to 26 .* 200");
+    assertThat(response.exit()).isEqualTo(64);
+    assertThat(response.err()).containsPattern("1 to 26 .* 200");
   }
 
   @Test

@@ -56,7 +56,7 @@ class TlsMembersTest {
       leader.runCtl("member", "add", "lb4", fourth.address()).assertSuccess();
       fourth.start();
       cluster.awaitSessions("f1", SESSIONS);
-      cluster.awaitThat("four vote", () -> voters(leader) == 4);
+      cluster.awaitThat("four vote", () -> countReachableVoters(leader) == 4);
 
       DaemonMember dead =
           cluster.followers().stream().filter(m -> m != fourth).findFirst().orElseThrow();
@@ -66,16 +66,16 @@ class TlsMembersTest {
       issueCertificate(dead);
       leader.runCtl("member", "add", dead.name(), dead.address()).assertSuccess();
       dead.start();
-      cluster.awaitThat("four vote again", () -> voters(leader) == 4);
+      cluster.awaitThat("four vote again", () -> countReachableVoters(leader) == 4);
       leader.pound("f1").generateTraffic("after-", 100);
       cluster.awaitSessions("f1", SESSIONS + 100);
       assertThat(leader.runCtl("digest").exit()).isZero();
     }
   }
 
-  private static long voters(DaemonMember asked) {
+  private static long countReachableVoters(DaemonMember queried) {
     long voters = 0;
-    for (JsonNode member : asked.status().orElseThrow().path("members")) {
+    for (JsonNode member : queried.status().orElseThrow().path("members")) {
       voters += member.path("voter").asBoolean() && member.path("reachable").asBoolean() ? 1 : 0;
     }
     return voters;

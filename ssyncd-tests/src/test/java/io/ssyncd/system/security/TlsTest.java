@@ -48,8 +48,8 @@ class TlsTest {
       assertRenewedCertificateIsLoaded(cluster, cluster.followers().get(0));
 
       leader.kill();
-      DaemonMember heir = cluster.awaitLeader();
-      assertThat(heir.pound("f1").sessions()).isEqualTo(before);
+      DaemonMember successor = cluster.awaitLeader();
+      assertThat(successor.pound("f1").sessions()).isEqualTo(before);
     }
   }
 
@@ -78,7 +78,7 @@ class TlsTest {
 
   private void assertRenewedCertificateIsLoaded(DaemonCluster cluster, DaemonMember member)
       throws IOException {
-    tls("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new")
+    runTlsCommand("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new")
         .assertSuccess();
     for (String end : List.of(".crt", ".key")) {
       Files.copy(
@@ -95,10 +95,10 @@ class TlsTest {
   @Test
   void memberWithCertificateFromAnotherCaCannotJoinAndOthersKeepQuorum() throws IOException {
     try (DaemonCluster cluster = spec().build()) {
-      tls("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
+      runTlsCommand("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
           .assertSuccess();
-      DaemonMember strange = cluster.member("lb3");
-      strange.reconfigure(tlsDir().toString(), dir.resolve("strange").toString());
+      DaemonMember untrusted = cluster.member("lb3");
+      untrusted.reconfigure(tlsDir().toString(), dir.resolve("strange").toString());
       cluster.start();
 
       cluster.await(
@@ -109,14 +109,14 @@ class TlsTest {
                   .filter(m -> m.status().filter(s -> s.path("quorum").asBoolean()).isPresent())
                   .findFirst());
       cluster.awaitThat(
-          "a complaint of the stranger", () -> strange.output().contains("another CA"));
+          "a complaint of the stranger", () -> untrusted.output().contains("another CA"));
       cluster.awaitThat(
           "a complaint about the stranger",
           () ->
               cluster.member("lb1").output().contains("lb1 cannot connect to lb3 at")
                   || cluster.member("lb2").output().contains("lb2 cannot connect to lb3 at"));
-      assertThat(strange.isAlive()).isTrue();
-      assertThat(strange.status().orElseThrow().path("quorum").asBoolean()).isFalse();
+      assertThat(untrusted.isAlive()).isTrue();
+      assertThat(untrusted.status().orElseThrow().path("quorum").asBoolean()).isFalse();
     }
   }
 
@@ -137,18 +137,20 @@ class TlsTest {
   @Test
   void tlsInitPrintsCopyInstructionsAndNeverOverwritesFiles() throws IOException {
     ExternalCommand.Result made =
-        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+        runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(made.assertSuccess().out())
         .contains("lb1.crt, lb1.key   copy to lb1 only")
         .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
     byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
 
     ExternalCommand.Result again =
-        tls("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
+        runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(again.exit()).isEqualTo(65);
     assertThat(again.err()).contains(dir.resolve("t/ca.crt") + " already exists");
     assertThat(dir.resolve("t/ca.key")).hasBinaryContent(key);
-    assertThat(tls("init", "--cluster", "prod", "--member", "l b", "--dir", dir + "/u").exit())
+    assertThat(
+            runTlsCommand("init", "--cluster", "prod", "--member", "l b", "--dir", dir + "/u")
+                .exit())
         .isEqualTo(64);
     assertThatThrownBy(() -> Files.list(dir.resolve("u")).close()).isInstanceOf(IOException.class);
   }
@@ -161,7 +163,7 @@ class TlsTest {
     return dir.resolve("tls");
   }
 
-  private static ExternalCommand.Result tls(String... arguments) {
+  private static ExternalCommand.Result runTlsCommand(String... arguments) {
     List<String> command =
         new ArrayList<>(List.of(Distribution.currentBuild().ssyncd().toString(), "tls"));
     command.addAll(List.of(arguments));

@@ -49,9 +49,9 @@ class NewServiceTest {
    * Asks a member to propose a name. The request file is renamed into place, so that the plug-in
    * never reads a partial file.
    */
-  private static void add(DaemonMember by, String name) throws IOException {
-    Path whole = Files.writeString(file(by, "new"), name);
-    Files.move(whole, file(by, "add"), StandardCopyOption.ATOMIC_MOVE);
+  private static void proposeName(DaemonMember by, String name) throws IOException {
+    Path temporary = Files.writeString(file(by, "new"), name);
+    Files.move(temporary, file(by, "add"), StandardCopyOption.ATOMIC_MOVE);
   }
 
   private static Path file(DaemonMember of, String name) {
@@ -66,7 +66,7 @@ class NewServiceTest {
     }
   }
 
-  private static void awaitAll(DaemonCluster cluster, String file, String text) {
+  private static void awaitFileOnAllMembers(DaemonCluster cluster, String file, String text) {
     cluster.awaitThat(
         file + " is " + text + " on all members",
         () -> cluster.members().stream().allMatch(member -> text(member, file).equals(text)));
@@ -77,23 +77,23 @@ class NewServiceTest {
     try (DaemonCluster cluster = cluster()) {
       DaemonMember leader = cluster.start().awaitLeader();
       cluster.awaitThat("it knows who leads", () -> !text(leader, "leads").isEmpty());
-      add(leader, "anna");
-      awaitAll(cluster, "all", "[anna]");
+      proposeName(leader, "anna");
+      awaitFileOnAllMembers(cluster, "all", "[anna]");
 
       Files.writeString(dir.resolve("lines-" + leader.name()).resolve("cellar"), "bob 10.0.0.2\n");
       cluster.awaitCount("custom", "cellar", 1);
       // A purge makes every member take a Raft snapshot.
       leader.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
-      awaitAll(cluster, "snapshots", "[anna]");
+      awaitFileOnAllMembers(cluster, "snapshots", "[anna]");
 
       cluster.killAll();
       for (DaemonMember member : cluster.members()) {
         Files.delete(file(member, "all"));
       }
       cluster.start().awaitLeader();
-      awaitAll(cluster, "all", "[anna]");
-      add(cluster.followers().get(0), "bert");
-      awaitAll(cluster, "all", "[anna, bert]");
+      awaitFileOnAllMembers(cluster, "all", "[anna]");
+      proposeName(cluster.followers().get(0), "bert");
+      awaitFileOnAllMembers(cluster, "all", "[anna, bert]");
       cluster.awaitThat("the digests agree", () -> leader.runCtl("digest").exit() == 0);
     }
   }

@@ -29,16 +29,16 @@ final class SoakFaultInjector {
   private record ScheduledAction(long at, Runnable what) {}
 
   private final DaemonCluster cluster;
-  private final SoakMonitor watch;
+  private final SoakMonitor monitor;
   private final SplittableRandom random;
   private final List<ScheduledAction> due = new ArrayList<>();
   private final Map<SoakFault, Integer> done = new EnumMap<>(SoakFault.class);
   private Optional<DaemonMember> suspended = Optional.empty();
   private final List<CompletableFuture<ExternalCommand.Result>> transfers = new ArrayList<>();
 
-  SoakFaultInjector(DaemonCluster cluster, SoakMonitor watch, long seed) {
+  SoakFaultInjector(DaemonCluster cluster, SoakMonitor monitor, long seed) {
     this.cluster = cluster;
-    this.watch = watch;
+    this.monitor = monitor;
     this.random = new SplittableRandom(seed);
   }
 
@@ -54,9 +54,9 @@ final class SoakFaultInjector {
     if (fault == SoakFault.KILL_LEADER && leader == longLivedMember()) {
       fault = SoakFault.TRANSFER;
     }
-    DaemonMember victim = victim(fault, leader, draw);
+    DaemonMember victim = chooseVictim(fault, leader, draw);
     log.info("{} {}, led by {}", fault, victim.name(), leader.name());
-    watch.setPhase(fault + " " + victim.name());
+    monitor.setPhase(fault + " " + victim.name());
     done.merge(fault, 1, Integer::sum);
     switch (fault) {
       case KILL_LEADER, KILL_FOLLOWER -> {
@@ -75,7 +75,8 @@ final class SoakFaultInjector {
         ExternalCommand.run(List.of("kill", Long.toString(victim.daemon().pid()))).assertSuccess();
         schedule(Duration.ZERO, () -> startWhenDead(victim));
       }
-      case TRANSFER -> transfers.add(CompletableFuture.supplyAsync(() -> transfer(victim)));
+      case TRANSFER ->
+          transfers.add(CompletableFuture.supplyAsync(() -> transferLeadershipTo(victim)));
       case RESTART_POUND ->
           victim
               .pounds()
@@ -88,7 +89,7 @@ final class SoakFaultInjector {
     }
   }
 
-  private static ExternalCommand.Result transfer(DaemonMember to) {
+  private static ExternalCommand.Result transferLeadershipTo(DaemonMember to) {
     ExternalCommand.Result result = to.runCtl("switch", "master");
     if (result.exit() != 0) {
       log.info("switch master at {}: {} {}", to.name(), result.exit(), result.err().strip());
@@ -96,7 +97,7 @@ final class SoakFaultInjector {
     return result;
   }
 
-  private DaemonMember victim(SoakFault fault, DaemonMember leader, int draw) {
+  private DaemonMember chooseVictim(SoakFault fault, DaemonMember leader, int draw) {
     List<DaemonMember> candidates =
         cluster.members().stream()
             .filter(

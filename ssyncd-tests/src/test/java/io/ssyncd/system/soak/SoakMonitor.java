@@ -49,9 +49,9 @@ final class SoakMonitor implements AutoCloseable {
   private long committedAt;
   private long term;
   private boolean changedSinceCommit = true;
-  private long collectedAt;
-  private boolean collected;
-  private long collectedEvents;
+  private long ingestingAtNanos;
+  private boolean ingesting;
+  private long ingestedEvents;
   private int changes;
   private Gap stall = Gap.NONE;
   private Gap stallOfChange = Gap.NONE;
@@ -61,7 +61,7 @@ final class SoakMonitor implements AutoCloseable {
   private SoakMonitor(DaemonCluster cluster, String farm) {
     this.farm = farm;
     this.committedAt = System.nanoTime();
-    this.collectedAt = committedAt;
+    this.ingestingAtNanos = committedAt;
     List<DaemonMember> members = cluster.members();
     this.threads = Executors.newScheduledThreadPool(members.size());
     this.polls =
@@ -74,7 +74,7 @@ final class SoakMonitor implements AutoCloseable {
   }
 
   /** Starts monitoring the cluster. Session events are counted only for the given farm. */
-  static SoakMonitor begin(DaemonCluster cluster, String farm) {
+  static SoakMonitor start(DaemonCluster cluster, String farm) {
     return new SoakMonitor(cluster, farm);
   }
 
@@ -83,7 +83,7 @@ final class SoakMonitor implements AutoCloseable {
       JsonNode request =
           ControlCall.send(member.controlSocket(), ControlCall.request("status"), TIMEOUT).result();
       observe(member.name(), request, System.nanoTime());
-    } catch (IOException silent) {
+    } catch (IOException unreachable) {
       observe(member.name(), null, System.nanoTime());
     }
   }
@@ -116,17 +116,17 @@ final class SoakMonitor implements AutoCloseable {
 
   private void observeLeader(long now) {
     if (leader().isEmpty()) {
-      collected = false;
+      ingesting = false;
       changedSinceCommit = true;
       return;
     }
-    if (!collected) {
-      Gap gap = new Gap(Duration.ofNanos(now - collectedAt), phase);
+    if (!ingesting) {
+      Gap gap = new Gap(Duration.ofNanos(now - ingestingAtNanos), phase);
       outage = outage.longer(gap);
       outages = outages.plus(gap.length);
     }
-    collected = true;
-    collectedAt = now;
+    ingesting = true;
+    ingestingAtNanos = now;
   }
 
   /**
@@ -138,7 +138,7 @@ final class SoakMonitor implements AutoCloseable {
       if (source.path("scope").asText().equals(farm)) {
         long now = source.path("events").asLong();
         Long before = events.put(member, now);
-        collectedEvents += before == null || now < before ? now : now - before;
+        ingestedEvents += before == null || now < before ? now : now - before;
       }
     }
   }
@@ -151,7 +151,7 @@ final class SoakMonitor implements AutoCloseable {
     outage = Gap.NONE;
     outages = Duration.ZERO;
     changes = 0;
-    collectedEvents = 0;
+    ingestedEvents = 0;
   }
 
   /** Sets the description of the latest fault, which labels the stalls and outages that follow. */
@@ -201,13 +201,7 @@ final class SoakMonitor implements AutoCloseable {
     all the time without anybody who collects    %d ms
     """
         .formatted(
-            commitIndex,
-            changes,
-            collectedEvents,
-            stall,
-            stallOfChange,
-            outage,
-            outages.toMillis());
+            commitIndex, changes, ingestedEvents, stall, stallOfChange, outage, outages.toMillis());
   }
 
   @Override

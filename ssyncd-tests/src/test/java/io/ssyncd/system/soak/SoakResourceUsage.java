@@ -93,9 +93,9 @@ final class SoakResourceUsage {
               leads,
               sessions,
               heapMb(pid),
-              status(proc, "VmRSS:") / 1024.0,
-              (int) status(proc, "Threads:"),
-              entries(proc.resolve("fd")),
+              readProcStatusField(proc, "VmRSS:") / 1024.0,
+              (int) readProcStatusField(proc, "Threads:"),
+              countEntries(proc.resolve("fd")),
               sizeMb(member.dataDirectory()));
       log.info("{}", sample);
       synchronized (this) {
@@ -118,7 +118,7 @@ final class SoakResourceUsage {
     return Long.parseLong(used.group(1)) / 1024.0;
   }
 
-  private static long status(Path proc, String field) throws IOException {
+  private static long readProcStatusField(Path proc, String field) throws IOException {
     for (String line : Files.readAllLines(proc.resolve("status"))) {
       if (line.startsWith(field)) {
         return Long.parseLong(line.replaceAll("[^0-9]", ""));
@@ -127,7 +127,7 @@ final class SoakResourceUsage {
     throw new IOException(proc + "/status has no " + field);
   }
 
-  private static int entries(Path directory) throws IOException {
+  private static int countEntries(Path directory) throws IOException {
     try (Stream<Path> all = Files.list(directory)) {
       return (int) all.count();
     }
@@ -144,7 +144,7 @@ final class SoakResourceUsage {
   }
 
   /** Returns all samples formatted as a text table. */
-  synchronized String table() {
+  synchronized String formatTable() {
     StringBuilder table =
         new StringBuilder(
             "    s  who      pid  role     sessions  heap MB  resid MB  threads  files  disk MB\n");
@@ -159,7 +159,7 @@ final class SoakResourceUsage {
    *
    * @param seconds the duration of the run
    */
-  synchronized List<String> growth(String member, long seconds) {
+  synchronized List<String> findGrowingResources(String member, long seconds) {
     List<String> grown = new ArrayList<>();
     checkGrowth(grown, member + " heap MB", samplesOf(member, true), Sample::heapMb, 20, seconds);
     checkGrowth(

@@ -61,7 +61,7 @@ class SoakTest {
   @TempDir Path dir;
 
   private DaemonCluster cluster;
-  private SoakMonitor watch;
+  private SoakMonitor monitor;
   private SoakFaultInjector faults;
   private final SoakTraffic traffic = new SoakTraffic();
   private final SoakResourceUsage resourceUsage = new SoakResourceUsage();
@@ -78,32 +78,34 @@ class SoakTest {
     cluster =
         ClusterSpec.in(dir)
             .defaultElectionTimeout()
-            .farm(SoakTraffic.FARM, SoakTraffic.SHAPE)
-            .farm(SoakTraffic.MARKS, "2x86400")
+            .farm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
+            .farm(SoakTraffic.MARKER_FARM, "2x86400")
             .environment("SSYNCD_JAVA_OPTS", "")
             .build();
     try (DaemonCluster closed = cluster) {
       closed.startPounds().start().awaitLeader();
-      watch = SoakMonitor.begin(cluster, SoakTraffic.FARM);
-      try (SoakMonitor ended = watch) {
+      monitor = SoakMonitor.start(cluster, SoakTraffic.FARM);
+      try (SoakMonitor ended = monitor) {
         faults = new SoakFaultInjector(cluster, ended, SEED);
         soak();
         sampling.join();
         report();
-        assertThat(watch.longestCommitStall().length())
-            .as("stall " + watch.longestCommitStall())
+        assertThat(monitor.longestCommitStall().length())
+            .as("stall " + monitor.longestCommitStall())
             .isLessThan(LONGEST_STALL);
       }
       assertNothingIsLost();
       assertAllSessionsExpire();
-      assertThat(resourceUsage.growth(faults.longLivedMember().name(), LENGTH.toSeconds()))
+      assertThat(
+              resourceUsage.findGrowingResources(
+                  faults.longLivedMember().name(), LENGTH.toSeconds()))
           .isEmpty();
     }
   }
 
   private void soak() {
     cluster.awaitThat("a leader is seen", () -> leader().isPresent());
-    watch.reset();
+    monitor.reset();
     start = System.nanoTime();
     nextFault = start + FAULT_EVERY.toNanos();
     nextSample = start + SAMPLE_AFTER_FAULT.toNanos();
@@ -125,18 +127,18 @@ class SoakTest {
     faults.tick();
     Optional<DaemonMember> leader = leader();
     leader.filter(member -> !faults.isSuspended(member)).ifPresent(traffic::tick);
-    boolean whole = faults.isIdle() && watch.allMembersFollowLeader(cluster.members().size());
+    boolean recovered = faults.isIdle() && monitor.allMembersFollowLeader(cluster.members().size());
     long late = System.nanoTime() - nextFault;
-    if (late >= 0 && whole && leader.isPresent()) {
+    if (late >= 0 && recovered && leader.isPresent()) {
       injectFaultAfterMarkersCommit(leader.get());
     }
     assertThat(Duration.ofNanos(late))
-        .withFailMessage(() -> "not whole after a fault: " + watch.report() + cluster.describe())
+        .withFailMessage(() -> "not whole after a fault: " + monitor.report() + cluster.describe())
         .isLessThan(RECOVERY);
-    if (whole && System.nanoTime() - nextSample >= 0 && sampling.isDone()) {
+    if (recovered && System.nanoTime() - nextSample >= 0 && sampling.isDone()) {
       sample();
     }
-    return whole && !marking;
+    return recovered && !marking;
   }
 
   /**
@@ -148,7 +150,7 @@ class SoakTest {
       assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
       traffic.createMarkerSessions(leader);
       marking = true;
-    } else if (traffic.confirmMarkers(count(leader, SoakTraffic.MARKS))) {
+    } else if (traffic.confirmMarkers(sessionCount(leader, SoakTraffic.MARKER_FARM))) {
       marking = false;
       nextFault += FAULT_EVERY.toNanos();
       faults.injectFault(leader);
@@ -158,7 +160,7 @@ class SoakTest {
   private void sample() {
     nextSample += SAMPLE_EVERY.toNanos();
     long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
-    String leader = watch.leader().orElse("");
+    String leader = monitor.leader().orElse("");
     record Taken(DaemonMember member, long pid) {}
     var processes = cluster.members().stream().map(m -> new Taken(m, m.daemon().pid())).toList();
     sampling =
@@ -171,18 +173,18 @@ class SoakTest {
                             one.pid,
                             seconds,
                             one.member.name().equals(leader),
-                            count(one.member, SoakTraffic.FARM))));
+                            sessionCount(one.member, SoakTraffic.FARM))));
   }
 
   private Optional<DaemonMember> leader() {
-    return watch.leader().map(cluster::member).filter(DaemonMember::isAlive);
+    return monitor.leader().map(cluster::member).filter(DaemonMember::isAlive);
   }
 
-  private int count(DaemonMember member, String farm) {
-    return watch.status(member.name()).map(status -> count(status, farm)).orElse(0);
+  private int sessionCount(DaemonMember member, String farm) {
+    return monitor.status(member.name()).map(status -> sessionCount(status, farm)).orElse(0);
   }
 
-  private static int count(JsonNode status, String farm) {
+  private static int sessionCount(JsonNode status, String farm) {
     return status.path("sessions").path("http").path(farm).asInt();
   }
 
@@ -193,8 +195,8 @@ class SoakTest {
         LENGTH.toMinutes(),
         faults.report(),
         traffic.report(),
-        watch.report(),
-        resourceUsage.table());
+        monitor.report(),
+        resourceUsage.formatTable());
   }
 
   private void assertNothingIsLost() {
@@ -203,10 +205,10 @@ class SoakTest {
         "all tables are equal, and hold what the leader's Pound does; what expired as well",
         () -> {
           JsonNode status = cluster.awaitConvergence();
-          return count(status, SoakTraffic.FARM)
+          return sessionCount(status, SoakTraffic.FARM)
               >= leader.pound(SoakTraffic.FARM).sessions().size();
         });
-    JsonNode equal = cluster.awaitCount("http", SoakTraffic.MARKS, traffic.markerCount());
+    JsonNode equal = cluster.awaitCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
     log.info("all equal: {} {}", equal.path("sessions").path("http"), equal.path("digest"));
     assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
   }
@@ -223,7 +225,7 @@ class SoakTest {
             () ->
                 assertThat(cluster.statuses())
                     .hasSameSizeAs(cluster.members())
-                    .allMatch(status -> count(status, SoakTraffic.FARM) == 0));
-    cluster.awaitCount("http", SoakTraffic.MARKS, traffic.markerCount());
+                    .allMatch(status -> sessionCount(status, SoakTraffic.FARM) == 0));
+    cluster.awaitCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
   }
 }

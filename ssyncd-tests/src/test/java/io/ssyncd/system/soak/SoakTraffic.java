@@ -24,16 +24,16 @@ final class SoakTraffic {
    * The specification of the traffic farm, with a session TTL of 75 s. A refresh after 5 s is
    * replicated because 5 s exceeds a twentieth of the TTL.
    */
-  static final String SHAPE = "2x75,3x75/2x75";
+  static final String FARM_SPEC = "2x75,3x75/2x75";
 
   /** The name of the farm that holds the marker sessions, which must survive every fault. */
-  static final String MARKS = "kept";
+  static final String MARKER_FARM = "kept";
 
   /** The request rate, in requests per second. */
   static final int RATE = 5_000;
 
   private static final int ROUND_SECONDS = 10;
-  private static final int MARKS_A_TIME = 20;
+  private static final int MARKERS_PER_BATCH = 20;
 
   /**
    * How often the test makes Pound expire sessions. With Pound's own interval of one minute, each
@@ -41,7 +41,7 @@ final class SoakTraffic {
    */
   private static final Duration SWEEP = Duration.ofSeconds(5);
 
-  private @Nullable DaemonMember at;
+  private @Nullable DaemonMember target;
   private long roundEnds;
   private long nextSweep = System.nanoTime();
   private int rounds;
@@ -58,13 +58,13 @@ final class SoakTraffic {
       nextSweep = now + SWEEP.toNanos();
       leader.pound(FARM).command("expire");
     }
-    if (leader == at && roundEnds - now > 0) {
+    if (leader == target && roundEnds - now > 0) {
       return;
     }
-    if (at != null && leader != at) {
-      stop(at);
+    if (target != null && leader != target) {
+      stop(target);
     }
-    at = leader;
+    target = leader;
     roundEnds = now + Duration.ofSeconds(ROUND_SECONDS).toNanos();
     leader
         .pound(FARM)
@@ -75,8 +75,8 @@ final class SoakTraffic {
 
   /** Stops the traffic to the most recent leader. */
   void stop() {
-    if (at != null) {
-      stop(at);
+    if (target != null) {
+      stop(target);
     }
   }
 
@@ -93,8 +93,8 @@ final class SoakTraffic {
    * if it was not confirmed.
    */
   void createMarkerSessions(DaemonMember leader) {
-    for (int i = 0; i < MARKS_A_TIME; i++) {
-      leader.pound(MARKS).command("request 0/0 " + key(acknowledged + i));
+    for (int i = 0; i < MARKERS_PER_BATCH; i++) {
+      leader.pound(MARKER_FARM).command("request 0/0 " + key(acknowledged + i));
     }
     markings++;
   }
@@ -107,7 +107,7 @@ final class SoakTraffic {
     if (inTable < acknowledged) {
       throw new AssertionError(inTable + " marks in a leader's table, " + acknowledged + " before");
     }
-    if (inTable == acknowledged + MARKS_A_TIME) {
+    if (inTable == acknowledged + MARKERS_PER_BATCH) {
       acknowledged = inTable;
       return true;
     }
@@ -130,7 +130,7 @@ final class SoakTraffic {
     for (int i = 0; i < acknowledged; i++) {
       missing.add(hex(key(i)));
     }
-    member.pound(MARKS).sessions().forEach(line -> missing.remove(line.split(" ", -1)[3]));
+    member.pound(MARKER_FARM).sessions().forEach(line -> missing.remove(line.split(" ", -1)[3]));
     return missing;
   }
 

@@ -52,7 +52,7 @@ public final class BackgroundImport implements AutoCloseable {
    * Stops the import with SIGTERM, which has the same effect as Ctrl-C, and returns its standard
    * output.
    */
-  public String end() {
+  public String stopAndReadOutput() {
     // The process handle is used above because Process.destroy() would close the output stream
     // before it is read.
     process.toHandle().destroy();

@@ -46,26 +46,26 @@ class FarBehindTest {
   private final SplittableRandom random = new SplittableRandom(SEED);
   private DaemonCluster cluster;
   private DaemonMember leader;
-  private DaemonMember away;
+  private DaemonMember laggingMember;
   private int held;
 
   @BeforeEach
-  void leaveOneBehind() {
+  void stopFollowerUntilLogsAreCompacted() {
     log.info("seed {}", SEED);
     cluster =
         ClusterSpec.in(dir)
             .addConfigLine("cluster.durability = fsync")
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("before-", BEFORE);
     cluster.awaitSessions("f1", BEFORE);
     held = BEFORE;
-    away = cluster.followers().get(0);
-    away.kill();
+    laggingMember = cluster.followers().get(0);
+    laggingMember.kill();
     cluster.awaitThat("the log of the others begins later", this::addTrafficAndCheckLogsCompacted);
-    assertThat(snapshot(away)).as("what it has, it had before").isEmpty();
+    assertThat(newestSnapshotIndex(laggingMember)).as("what it has, it had before").isEmpty();
   }
 
   @AfterEach
@@ -82,7 +82,9 @@ class FarBehindTest {
     held += AT_ONCE;
     cluster.awaitSessions("f1", held);
     return cluster.running().stream()
-        .allMatch(one -> snapshot(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));
+        .allMatch(
+            one ->
+                newestSnapshotIndex(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));
   }
 
   private static Path file(DaemonMember member, String name) {
@@ -100,7 +102,7 @@ class FarBehindTest {
   /**
    * Returns the index of the member's newest Raft snapshot file, even if that file is incomplete.
    */
-  private static OptionalLong snapshot(DaemonMember member) {
+  private static OptionalLong newestSnapshotIndex(DaemonMember member) {
     Path log = file(member, "ssyncd.meta").getParent();
     long newest = 0;
     try (DirectoryStream<Path> files = Files.newDirectoryStream(log, "ssyncd-*.snapshot")) {
@@ -119,7 +121,7 @@ class FarBehindTest {
   private void assertCaughtUpFromSnapshot() {
     cluster.awaitSessions("f1", held);
     assertThat(leader.runCtl("digest").exit()).isZero();
-    assertThat(snapshot(away)).as("it was sent a snapshot").isPresent();
+    assertThat(newestSnapshotIndex(laggingMember)).as("it was sent a snapshot").isPresent();
     leader.pound("f1").generateTraffic("after-" + held + "-", 100);
     held += 100;
     cluster.awaitSessions("f1", held);
@@ -127,7 +129,7 @@ class FarBehindTest {
 
   @Test
   void laggingMemberCatchesUpFromSnapshot() {
-    away.start();
+    laggingMember.start();
     assertCaughtUpFromSnapshot();
   }
 
@@ -137,13 +139,16 @@ class FarBehindTest {
     for (int kill = 1; kill <= KILLS; kill++) {
       awaitSnapshotSince(System.currentTimeMillis());
       spin(random.nextInt(8));
-      away.kill();
-      log.info("killed {} with the snapshot at {}", away.name(), snapshot(away));
-      away.start();
+      laggingMember.kill();
+      log.info(
+          "killed {} with the snapshot at {}",
+          laggingMember.name(),
+          newestSnapshotIndex(laggingMember));
+      laggingMember.start();
       assertCaughtUpFromSnapshot();
       // Wipe the member so that the next iteration needs a snapshot again.
-      away.kill();
-      away.deleteDataDirectory();
+      laggingMember.kill();
+      laggingMember.deleteDataDirectory();
     }
   }
 
@@ -152,9 +157,9 @@ class FarBehindTest {
   void memberCatchesUpAfterLeaderIsKilledWhileSendingSnapshot() {
     awaitSnapshotSince(System.currentTimeMillis());
     leader.kill();
-    DaemonMember heir = cluster.awaitLeader();
+    DaemonMember successor = cluster.awaitLeader();
     leader.start();
-    leader = heir;
+    leader = successor;
     cluster.awaitSessions("f1", held);
     assertCaughtUpFromSnapshot();
   }
@@ -164,12 +169,12 @@ class FarBehindTest {
    * before {@code beganMs} are ignored.
    */
   private void awaitSnapshotSince(long beganMs) {
-    away.start();
-    cluster.awaitThat("a snapshot arrives", () -> growsSince(beganMs));
+    laggingMember.start();
+    cluster.awaitThat("a snapshot arrives", () -> hasSnapshotWrittenSince(beganMs));
   }
 
-  private boolean growsSince(long beganMs) {
-    try (Stream<Path> files = Files.walk(away.dataDirectory())) {
+  private boolean hasSnapshotWrittenSince(long beganMs) {
+    try (Stream<Path> files = Files.walk(laggingMember.dataDirectory())) {
       return files
           .filter(file -> file.getFileName().toString().contains(".snapshot"))
           .anyMatch(file -> file.toFile().lastModified() >= beganMs);

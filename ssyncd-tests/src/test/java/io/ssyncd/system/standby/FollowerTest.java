@@ -81,9 +81,9 @@ class FollowerTest {
     int all = leader.pound("f1").sessions().size();
     cluster.awaitSessions("f1", all);
 
-    var answer = follower.runCtl("write", "http").assertSuccess();
+    var result = follower.runCtl("write", "http").assertSuccess();
 
-    assertThat(answer.out()).isEqualTo("http session data written correclty\n");
+    assertThat(result.out()).isEqualTo("http session data written correclty\n");
     assertThat(follower.pound("f1").sessions()).isEqualTo(leader.pound("f1").sessions());
     assertThat(follower.pound("f1").sessions()).hasSize(all);
   }

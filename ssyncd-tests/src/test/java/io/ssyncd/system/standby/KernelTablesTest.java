@@ -117,9 +117,9 @@ class KernelTablesTest {
     Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+192.0.2.99");
     Files.writeString(kernel.recentTablesDirectory().resolve("T6"), "+2001:db8::99");
 
-    ExternalCommand.Result answer = follower.runCtl("write", "recent").assertSuccess();
+    ExternalCommand.Result result = follower.runCtl("write", "recent").assertSuccess();
 
-    assertThat(answer.out()).isEqualTo("writing datarecent data written correclty\n");
+    assertThat(result.out()).isEqualTo("writing datarecent data written correclty\n");
     assertThat(addresses(kernel, "T4")).contains("203.0.113.1", "192.0.2.99");
     assertThat(addresses(kernel, "T6")).hasSize(1);
   }
@@ -163,13 +163,13 @@ class KernelTablesTest {
     assertThat(again.path("removed").asInt()).isZero();
   }
 
-  private static JsonNode reportForTableT4(ExternalCommand.Result answer) throws IOException {
-    for (JsonNode scope : JSON.readTree(answer.out()).path("scopes")) {
+  private static JsonNode reportForTableT4(ExternalCommand.Result result) throws IOException {
+    for (JsonNode scope : JSON.readTree(result.out()).path("scopes")) {
       if (scope.path("scope").asText().equals("T4")) {
         return scope;
       }
     }
-    throw new AssertionError("no T4 in " + answer.out());
+    throw new AssertionError("no T4 in " + result.out());
   }
 
   @Test
@@ -207,12 +207,12 @@ class KernelTablesTest {
     DaemonMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
 
-    ExternalCommand.Result answer =
+    ExternalCommand.Result result =
         onTheLeader
             ? leader.runCtl("clear", "recent", "table", "T4").assertSuccess()
             : follower.runCtl("clear", "recent").assertSuccess();
 
-    assertThat(answer.err()).contains("table T4: 1 entries removed");
+    assertThat(result.err()).contains("table T4: 1 entries removed");
     cluster.awaitThat(
         "empty kernels",
         () ->

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PoundStandbySyncSystemTest {
   private static final int FIRST = 500;
   private static final int MORE = 50;
-  private static final int ASTRAY = 20;
+  private static final int FOLLOWER_SESSIONS = 20;
 
   @TempDir Path dir;
 
@@ -37,25 +37,26 @@ class PoundStandbySyncSystemTest {
   void standbySyncUpdatesFollowerPoundsAndMergesTheirLocalSessions() {
     ClusterSpec spec =
         ClusterSpec.in(dir)
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .addConfigLine("http.farms.f1.materialise = continuous")
             .addConfigLine("http.materialise-interval = 5 s");
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
-      DaemonMember astray = cluster.followers().get(1);
+      DaemonMember followerWithTraffic = cluster.followers().get(1);
       leader.pound("f1").generateTraffic("first-", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
-      cluster.awaitThat("the other one as well", () -> astray.pound("f1").sessionCount() >= FIRST);
+      cluster.awaitThat(
+          "the other one as well", () -> followerWithTraffic.pound("f1").sessionCount() >= FIRST);
 
-      astray.pound("f1").generateTraffic("astray-", ASTRAY);
+      followerWithTraffic.pound("f1").generateTraffic("astray-", FOLLOWER_SESSIONS);
       leader.pound("f1").generateTraffic("more-", MORE);
-      int all = FIRST + ASTRAY + MORE;
+      int all = FIRST + FOLLOWER_SESSIONS + MORE;
       cluster.awaitSessions("f1", all);
       for (DaemonMember member : cluster.members()) {
         cluster.awaitThat("every Pound has all", () -> member.pound("f1").sessionCount() >= all);
       }
-      assertThat(astray.hasWarning("not-kept-current")).isFalse();
+      assertThat(followerWithTraffic.hasWarning("not-kept-current")).isFalse();
 
       cluster.awaitThat(
           "nothing is left to do", () -> standbySyncStatus(idle).path("lagEntries").asInt() == 0);
@@ -74,7 +75,7 @@ class PoundStandbySyncSystemTest {
 
   @Test
   void standbySyncRefillsRestartedPoundWithoutNewChanges() {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.LASTING).build()) {
+    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.LONG_TTL).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
       leader.pound("f1").generateTraffic("first-", FIRST);

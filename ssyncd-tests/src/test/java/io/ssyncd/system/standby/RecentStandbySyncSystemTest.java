@@ -75,22 +75,23 @@ class RecentStandbySyncSystemTest {
     kernel.addAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 2);
     for (int i = 1; i <= MANY; i++) {
-      command(kernel, "+203.0.113." + i);
+      writeToRecentTable(kernel, "+203.0.113." + i);
     }
     awaitInEveryKernel(MANY + 1);
 
     for (int i = 1; i <= 20; i++) {
-      command(kernel, "-203.0.113." + i);
+      writeToRecentTable(kernel, "-203.0.113." + i);
     }
     awaitInEveryKernel(MANY + 1 - 20);
     assertThat(addresses(kernel, "T4")).contains("198.51.100.7").doesNotContain("203.0.113.1");
 
     DaemonMember follower = cluster.followers().get(0);
-    command(network.of(follower), "+192.0.2.99");
+    writeToRecentTable(network.of(follower), "+192.0.2.99");
     // Retry, because standby sync's once-a-minute scan may restore the deleted entry before the dry
     // run sees it.
     JsonNode dry =
-        cluster.await("a row that a hand took out", () -> dryRunWithout(follower, "203.0.113.30"));
+        cluster.await(
+            "a row that a hand took out", () -> deleteEntryAndDryRun(follower, "203.0.113.30"));
     assertThat(dry.path("extra").asInt()).as("put in by hand").isEqualTo(1);
     assertThat(dry.path("planned"))
         .extracting(JsonNode::asText)
@@ -111,15 +112,15 @@ class RecentStandbySyncSystemTest {
       assertThat(report.path("applied").asInt()).as("of %s", report).isZero();
       assertThat(report.path("refused").asInt()).as("of %s", report).isZero();
     }
-    command(network.of(follower), "+203.0.113.200");
+    writeToRecentTable(network.of(follower), "+203.0.113.200");
     cluster.awaitThat(
         "the old leader follows",
         () -> addresses(network.of(leader), "T4").contains("203.0.113.200"));
   }
 
-  private Optional<JsonNode> dryRunWithout(DaemonMember follower, String address) {
+  private Optional<JsonNode> deleteEntryAndDryRun(DaemonMember follower, String address) {
     try {
-      command(network.of(follower), "-" + address);
+      writeToRecentTable(network.of(follower), "-" + address);
       JsonNode dry =
           WriteReportJson.of(follower.runCtl("-o", "json", "write", "--dry-run", "recent", "T4"));
       return dry.path("applied").asInt() == 1 ? Optional.of(dry) : Optional.empty();
@@ -141,11 +142,12 @@ class RecentStandbySyncSystemTest {
   }
 
   private static int lag(DaemonMember member) {
-    JsonNode followed = member.status().orElseThrow().path("materialise");
-    return followed.path("sinks").path(0).path("lagEntries").asInt(-1);
+    JsonNode standbySync = member.status().orElseThrow().path("materialise");
+    return standbySync.path("sinks").path(0).path("lagEntries").asInt(-1);
   }
 
-  private static void command(NetworkNamespace kernel, String command) throws IOException {
+  private static void writeToRecentTable(NetworkNamespace kernel, String command)
+      throws IOException {
     Files.writeString(kernel.recentTablesDirectory().resolve("T4"), command);
   }
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class FullDiskTest {
   private static final int NO_QUORUM = 2;
-  private static final int TOLD_TO_END = 143;
+  private static final int EXIT_SIGTERM = 143;
   private static final int DISK_MIB = 160;
   private static final int BOUND_MIB = 40;
 
@@ -53,15 +53,15 @@ class FullDiskTest {
           "NOT TESTED: a full disk, for a small file system cannot be mounted without root");
       cluster.start().awaitLeader();
 
-      fillTo(BOUND_MIB * 3 / 2);
+      fillUntilFreeSpaceIs(BOUND_MIB * 3 / 2);
       cluster.awaitThat("a warning", () -> member.runCtl("status").out().contains("disk-low"));
 
-      Path filler = fillTo(BOUND_MIB / 2);
+      Path filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
       cluster.awaitThat("a node that has stopped", () -> member.hasWarning("disk-full"));
       assertReportsDiskFull(member);
 
       // A daemon that starts while the disk is full must report the same condition.
-      assertThat(member.stop()).isEqualTo(TOLD_TO_END);
+      assertThat(member.stop()).isEqualTo(EXIT_SIGTERM);
       member.start();
       cluster.awaitThat("a node that does not start", () -> member.hasWarning("disk-full"));
       assertReportsDiskFull(member);
@@ -71,7 +71,7 @@ class FullDiskTest {
       cluster.awaitThat("a healthy node", () -> member.runCtl("health").exit() == 0);
 
       // Fill the disk again, to check that the same process can pause and recover a second time.
-      filler = fillTo(BOUND_MIB / 2);
+      filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
       cluster.awaitThat("a node that has stopped again", () -> member.hasWarning("disk-full"));
       Files.delete(filler);
       cluster.awaitLeader();
@@ -89,7 +89,7 @@ class FullDiskTest {
         .contains("rejoins automatically");
   }
 
-  private Path fillTo(int mebibytes) throws IOException {
+  private Path fillUntilFreeSpaceIs(int mebibytes) throws IOException {
     Path filler = data.resolve("filler");
     try (RandomAccessFile file = new RandomAccessFile(filler.toFile(), "rw")) {
       file.seek(file.length());

@@ -40,7 +40,7 @@ class RefusedStartTest {
   void reportsUnknownSettingWithFileAndLine() throws IOException {
     DaemonMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
 
-    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output())
         .contains(member.config() + ":" + lineOf(member, "soket-dir"))
         .containsPattern("ssyncd\\.http\\.soket-dir .*unknown.* socket-dir");
@@ -78,7 +78,7 @@ class RefusedStartTest {
     member.reconfigure("tls { enabled = false }", "");
     member.reconfigure(member.host().address(), "192.0.2.1");
 
-    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output()).contains("ssyncd.cluster.tls is missing");
   }
 
@@ -88,7 +88,7 @@ class RefusedStartTest {
       DaemonMember member = singleMember(spec());
       member.reconfigure(member.host().address(), host);
 
-      assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+      assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
       assertThat(member.output()).contains("Cannot listen on " + host);
     }
   }
@@ -98,7 +98,7 @@ class RefusedStartTest {
     DaemonMember member = singleMember(spec());
     Files.createDirectories(member.controlSocket());
 
-    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output()).contains(member.controlSocket() + " is a directory");
   }
 
@@ -107,7 +107,7 @@ class RefusedStartTest {
     DaemonMember member = singleMember(spec());
     Files.writeString(member.dataDirectory(), "not a directory");
 
-    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output()).contains(member.dataDirectory().toString());
     assertThat(member.dataDirectory()).hasContent("not a directory");
   }
@@ -121,7 +121,7 @@ class RefusedStartTest {
         Files.createSymbolicLink(
             member.dataDirectory().resolve("identity"), Path.of("/proc/self/mem"));
 
-    assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.output()).contains("Input/output error");
   }
 
@@ -136,7 +136,7 @@ class RefusedStartTest {
     Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
     DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
-    assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+    assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.output()).contains("unreadable.conf", "Input/output error");
   }
 
@@ -144,7 +144,7 @@ class RefusedStartTest {
   void readErrorInConfigurationFileExitsWithTemporaryFailure() throws IOException {
     Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
 
-    assertThat(exitOf(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
+    assertThat(startAndAwaitExit(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
     assertThat(dir.resolve("output")).content().contains("Input/output error");
   }
 
@@ -158,7 +158,7 @@ class RefusedStartTest {
           Files.readString(first.config())
               .replace(first.controlSocket().toString(), dir.resolve("second.sock").toString()));
 
-      int exit = exitOf(copy, dir.resolve("second.log"));
+      int exit = startAndAwaitExit(copy, dir.resolve("second.log"));
 
       assertThat(exit).as("may pass: the first may end").isEqualTo(TRY_AGAIN);
       assertThat(dir.resolve("second.log")).content().contains(first.dataDirectory().toString());
@@ -173,7 +173,7 @@ class RefusedStartTest {
     try (ServerSocketChannel other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       other.bind(UnixDomainSocketAddress.of(member.controlSocket()));
 
-      assertThat(exitOf(member)).isEqualTo(TRY_AGAIN);
+      assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
     }
     assertThat(member.output()).contains(member.controlSocket() + " is in use");
   }
@@ -183,7 +183,7 @@ class RefusedStartTest {
     DaemonMember member =
         singleMember(spec().addConfigLine("http.farms." + "f".repeat(200) + " {}"));
 
-    assertThat(exitOf(member)).isEqualTo(CONFIGURATION);
+    assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.output()).containsPattern("1 to 26 .* 200");
   }
 
@@ -197,13 +197,13 @@ class RefusedStartTest {
     }
   }
 
-  private static int exitOf(DaemonMember member) {
+  private static int startAndAwaitExit(DaemonMember member) {
     try (member) {
       return member.start().daemon().awaitExit();
     }
   }
 
-  private static int exitOf(Path config, Path log) {
+  private static int startAndAwaitExit(Path config, Path log) {
     try (DaemonProcess daemon = DaemonProcess.start(List.of(), config, Map.of(), log)) {
       return daemon.awaitExit();
     }

@@ -160,9 +160,9 @@ class ReleasedClusterTest {
     Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
     String newest = generations.get(generations.size() - 1).path("name").asText();
     testbed.awaitDatasetCopies(leader, newest);
-    assertThat(TreeListing.of(testbed.dataset(leader))).isEqualTo(trees.get(newest));
+    assertThat(TreeListing.of(testbed.datasetDirectory(leader))).isEqualTo(trees.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
-      JsonNode status = TestbedRequests.dataset(member);
+      JsonNode status = TestbedRequests.datasetStatus(member);
       assertThat(status.path("generations"))
           .as("catalogue on %s", member.name())
           .map(generation -> withFieldsOf(generations, generation))
@@ -173,7 +173,8 @@ class ReleasedClusterTest {
           .isEqualTo(trees);
     }
 
-    Files.writeString(testbed.dataset(leader).resolve("upgraded"), "written by this build");
+    Files.writeString(
+        testbed.datasetDirectory(leader).resolve("upgraded"), "written by this build");
     String next =
         TestbedRequests.sendExpectingSuccess(
                 leader, request("data-snapshot").put("set", ReleaseTestbed.DATASET))
@@ -183,7 +184,7 @@ class ReleasedClusterTest {
     testbed.awaitDatasetCopies(leader, next);
     for (DaemonMember member : testbed.cluster().members()) {
       assertThat(testbed.generationsOnDisk(member, Set.of(next)))
-          .containsEntry(next, TreeListing.of(testbed.dataset(leader)));
+          .containsEntry(next, TreeListing.of(testbed.datasetDirectory(leader)));
     }
   }
 
@@ -217,7 +218,7 @@ class ReleasedClusterTest {
       ReleaseTestbed testbed, long version, Map<String, String> tree) {
     testbed.awaitFileVersion(version);
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.of(testbed.fileSet(member)))
+      assertThat(TreeListing.of(testbed.fileSetDirectory(member)))
           .as("files of version %d on %s", version, member.name())
           .isEqualTo(tree);
     }
@@ -259,7 +260,7 @@ class ReleasedClusterTest {
         ClusterSpec.in(dir)
             .members("n1", "n2", "n3")
             .addConfigLine("cluster.name = bars")
-            .farm("extra", Farms.LASTING);
+            .farm("extra", Farms.LONG_TTL);
     List<Host> hosts = new ArrayList<>();
     for (int i = 1; i <= 3; i++) {
       String address = "10.99.0." + i;

@@ -48,7 +48,7 @@ class SnapshotKillsTest {
     cluster =
         ClusterSpec.in(dir)
             .addConfigLine("cluster.durability = fsync")
-            .farm("f1", Farms.LASTING)
+            .farm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
@@ -106,13 +106,13 @@ class SnapshotKillsTest {
 
   @Test
   void interruptedSaveLeavesTheOldFileOrACompleteNewFile() {
-    Path kept = dir.resolve("kept.saved");
-    cluster.followers().get(0).runCtl("snapshot", "save", kept.toString()).assertSuccess();
+    Path existingFile = dir.resolve("kept.saved");
+    cluster.followers().get(0).runCtl("snapshot", "save", existingFile.toString()).assertSuccess();
     int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
       DaemonMember by = cluster.followers().get(0);
       Path fresh = dir.resolve("fresh" + kill + ".saved");
-      Path target = kill % 2 == 0 ? kept : fresh;
+      Path target = kill % 2 == 0 ? existingFile : fresh;
       interruptedCount +=
           killDuringCommand(
                   by,
@@ -125,7 +125,7 @@ class SnapshotKillsTest {
               : 0;
       by.start();
       cluster.awaitSessions("f1", SESSIONS);
-      assertThat(kept).exists();
+      assertThat(existingFile).exists();
       if (Files.exists(target)) {
         assertRestorable(target);
       }
@@ -140,12 +140,12 @@ class SnapshotKillsTest {
     int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
       DaemonMember by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
-      DaemonMember witness =
+      DaemonMember observer =
           cluster.running().stream().filter(one -> one != by).findFirst().orElseThrow();
       boolean broken =
           killDuringCommand(
               by,
-              () -> witness.hasWarning("restore-unfinished"),
+              () -> observer.hasWarning("restore-unfinished"),
               "snapshot",
               "restore",
               file.toString());

@@ -34,19 +34,21 @@ public final class ClusterCall {
   /**
    * Waits for a leadership transfer, and sends the client a progress message every second.
    *
-   * @param delay the time to wait in addition to the commit timeout; see {@link
+   * @param extraHandoverTime the time to wait in addition to the commit timeout; see {@link
    *     OptionalService#extraHandoverTime}
    * @throws IOException if the client has disconnected
    */
   public static void awaitLeadershipTransfer(
-      CompletableFuture<Void> transfer, Duration delay, ControlResponse reply)
+      CompletableFuture<Void> transfer, Duration extraHandoverTime, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    CountDownLatch over = new CountDownLatch(1);
-    var unused = transfer.whenComplete((done, failure) -> over.countDown());
-    for (long left = delay.toSeconds(); left > 0 && !over.await(1, TimeUnit.SECONDS); left--) {
+    CountDownLatch finished = new CountDownLatch(1);
+    var unused = transfer.whenComplete((done, failure) -> finished.countDown());
+    for (long left = extraHandoverTime.toSeconds();
+        left > 0 && !finished.await(1, TimeUnit.SECONDS);
+        left--) {
       reply.sendProgress("waiting for the new leader to receive the datasets");
     }
-    getWithTimeout(transfer, delay.toSeconds());
+    getWithTimeout(transfer, extraHandoverTime.toSeconds());
   }
 
   private static <T> T getWithTimeout(CompletableFuture<T> future, long waitedSeconds)

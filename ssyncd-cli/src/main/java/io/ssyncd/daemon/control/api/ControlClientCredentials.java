@@ -41,8 +41,8 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
   private static volatile @Nullable UserPrincipal root;
 
   /** Returns the credentials of the peer of a Unix socket connection (SO_PEERCRED, see unix(7)). */
-  public static ControlClientCredentials of(SocketChannel channel, ControlAccessRole socket)
-      throws IOException {
+  public static ControlClientCredentials fromSocketPeer(
+      SocketChannel channel, ControlAccessRole socket) throws IOException {
     String name = channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName();
     return new ControlClientCredentials(
         name, isRootOrDaemonUser(name) ? ControlAccessRole.SECRETS : socket);
@@ -74,7 +74,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
           "Cannot check whether user {} is root or the daemon's user, so ssyncd treats that user as"
               + " unprivileged: {}",
           UntrustedText.quote(name),
-          ErrorText.of(e));
+          ErrorText.describe(e));
       return false;
     }
   }

@@ -77,10 +77,10 @@ public final class SecretRedactor {
       throws NotPermittedException {
     boolean reveal = request.path("reveal").asBoolean();
     if (reveal) {
-      String verb = UntrustedText.quote(request.path("verb").asText());
+      String command = UntrustedText.quote(request.path("verb").asText());
       String user = UntrustedText.quote(access.user());
       if (!access.canSeeSecrets()) {
-        log.warn("Refused to reveal secret session keys to user {} (command {}).", user, verb);
+        log.warn("Refused to reveal secret session keys to user {} (command {}).", user, command);
         throw new NotPermittedException(
             "user "
                 + access.user()
@@ -88,7 +88,7 @@ public final class SecretRedactor {
                 + ControlClientCredentials.SECRET_READERS_TEXT
                 + " may");
       }
-      log.info("Revealed secret session keys to user {} (command {}).", user, verb);
+      log.info("Revealed secret session keys to user {} (command {}).", user, command);
     }
     return new SecretRedactor(secret, json, access.canSeeSecrets(), reveal);
   }
@@ -151,7 +151,7 @@ public final class SecretRedactor {
    *
    * @param equal whether the search text equals the session key
    */
-  public boolean filterKeyMatch(SessionKey key, boolean equal) {
+  public boolean isVisibleKeyMatch(SessionKey key, boolean equal) {
     // Set the skipped flag whether or not the secret key matched. Otherwise the flag would confirm
     // a guessed key to an unauthorized client.
     if ((equal || !skipped) && isForbiddenToClient(key)) {
@@ -167,8 +167,8 @@ public final class SecretRedactor {
   }
 
   /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
-  public ObjectNode markIfSecretsSkipped(ObjectNode answer) {
-    return skipped ? answer.put("secretsSkipped", true) : answer;
+  public ObjectNode markIfSecretsSkipped(ObjectNode response) {
+    return skipped ? response.put("secretsSkipped", true) : response;
   }
 
   /**
@@ -193,11 +193,12 @@ public final class SecretRedactor {
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
   private boolean isForbiddenToClient(Scope scope, TableView table) {
-    Set<Fields> parts = new HashSet<>();
-    Collection<SessionRecord> some =
+    Set<Fields> checkedServices = new HashSet<>();
+    Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
-    for (SessionRecord record : some) {
-      if (parts.add(json.storedServiceFields(record.key())) && isForbiddenToClient(record.key())) {
+    for (SessionRecord record : samples) {
+      if (checkedServices.add(json.storedServiceFields(record.key()))
+          && isForbiddenToClient(record.key())) {
         return true;
       }
     }

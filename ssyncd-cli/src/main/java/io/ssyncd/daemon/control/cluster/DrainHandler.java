@@ -61,8 +61,9 @@ public final class DrainHandler implements ControlHandler {
       }
     }
     obstacle.ifPresent(
-        why ->
-            log.warn("A safety check failed, but the drain continues because of --force: {}", why));
+        reason ->
+            log.warn(
+                "A safety check failed, but the drain continues because of --force: {}", reason));
     log.info(
         "Drain complete; the daemon is stopping. The member that took over is: {}.",
         successor == null ? "none" : successor);

@@ -57,7 +57,7 @@ public final class MaintenanceHandler implements ControlHandler {
       node.takeOutOfService(maintenanceOn);
     } catch (IOException e) {
       throw new LogUnavailableException(
-          "cannot save the maintenance mode setting to disk: " + ErrorText.of(e), e);
+          "cannot save the maintenance mode setting to disk: " + ErrorText.describe(e), e);
     }
   }
 

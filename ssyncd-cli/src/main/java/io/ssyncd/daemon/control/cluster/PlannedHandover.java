@@ -32,7 +32,7 @@ final class PlannedHandover {
   private final Duration extraHandoverTime;
   private final int timeoutSeconds;
   private final boolean force;
-  private @Nullable String overruled;
+  private @Nullable String overriddenReason;
   private String lastStep = "";
   private long lastStepNanos;
 
@@ -58,7 +58,7 @@ final class PlannedHandover {
    * Returns null if the next leader was ready.
    */
   @Nullable String overriddenSafetyCheck() {
-    return overruled;
+    return overriddenReason;
   }
 
   /**
@@ -92,7 +92,7 @@ final class PlannedHandover {
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
       check = node.checkTransfer(member);
     }
-    overruled = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
+    overriddenReason = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
     reply.sendProgress("transferring leadership");
     ClusterCall.awaitLeadershipTransfer(node.transfer(check.target()), extraHandoverTime, reply);
   }

@@ -15,28 +15,28 @@ import java.time.Duration;
 /** Handles {@code switch}, which transfers leadership to this member or away from this member. */
 public final class SwitchHandler implements ControlHandler {
   private final SyncNode node;
-  private final Duration delay;
+  private final Duration extraHandoverTime;
 
-  public SwitchHandler(SyncNode node, Duration delay) {
+  public SwitchHandler(SyncNode node, Duration extraHandoverTime) {
     this.node = node;
-    this.delay = delay;
+    this.extraHandoverTime = extraHandoverTime;
   }
 
   @Override
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     NodeStatus status = node.status();
-    boolean leads = status.role().equals("leader");
+    boolean isLeader = status.role().equals("leader");
     String to = request.path("to").asText();
-    PlannedHandover handOver = new PlannedHandover(node, delay, request);
+    PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
     switch (to) {
       case "master" -> {
-        if (!leads) {
+        if (!isLeader) {
           handOver.transferLeadership(status.node(), reply);
         }
       }
       case "backup" -> {
-        if (leads) {
+        if (isLeader) {
           handOver.transferLeadership(null, reply);
         }
       }

@@ -22,7 +22,7 @@ public final class DigestJson {
    *
    * @param digestFormatter converts each digest to the text that the client may see
    */
-  public static ObjectNode of(DigestReport report, UnaryOperator<String> digestFormatter) {
+  public static ObjectNode toJson(DigestReport report, UnaryOperator<String> digestFormatter) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     node.put("result", report.equal() ? "equal" : report.differs() ? "differs" : "incomplete");

@@ -12,7 +12,7 @@ import java.util.List;
 public final class FailoversJson {
   private FailoversJson() {}
 
-  public static ArrayNode of(List<LeaderChange> changes) {
+  public static ArrayNode toJson(List<LeaderChange> changes) {
     ArrayNode all = JsonNodeFactory.instance.arrayNode();
     for (LeaderChange change : changes) {
       all.addObject()

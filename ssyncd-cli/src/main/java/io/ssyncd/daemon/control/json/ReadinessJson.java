@@ -13,7 +13,7 @@ final class ReadinessJson {
 
   private ReadinessJson() {}
 
-  static ObjectNode of(MemberReadiness readiness) {
+  static ObjectNode toJson(MemberReadiness readiness) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
     node.put("state", readiness.state().word());
     node.put("reported", readiness.reported());

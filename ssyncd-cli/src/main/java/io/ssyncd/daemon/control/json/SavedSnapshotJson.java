@@ -10,7 +10,7 @@ public final class SavedSnapshotJson {
   private SavedSnapshotJson() {}
 
   /** Returns the snapshot's origin, log position, time, record counts and digest. */
-  public static ObjectNode of(SavedTable saved) {
+  public static ObjectNode toJson(SavedTable saved) {
     ObjectNode node =
         JsonNodeFactory.instance
             .objectNode()

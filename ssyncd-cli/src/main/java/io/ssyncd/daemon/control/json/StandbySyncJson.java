@@ -12,7 +12,7 @@ import io.ssyncd.node.FollowedSinks;
 public final class StandbySyncJson {
   private StandbySyncJson() {}
 
-  public static ObjectNode of(FollowedSinks standbySync) {
+  public static ObjectNode toJson(FollowedSinks standbySync) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
     node.put("cpuShare", Math.round(standbySync.cpuShare() * 1e4) / 1e4);
     node.put("cpuBound", standbySync.cpuBound());

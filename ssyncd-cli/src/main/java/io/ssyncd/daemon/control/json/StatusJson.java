@@ -20,7 +20,7 @@ public final class StatusJson {
 
   private StatusJson() {}
 
-  public static ObjectNode of(NodeStatus status) {
+  public static ObjectNode toJson(NodeStatus status) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     node.put("node", status.node());
@@ -36,7 +36,7 @@ public final class StatusJson {
     node.put("appliedIndex", status.appliedIndex());
     node.put("digest", status.digest());
     ArrayNode members = node.putArray("members");
-    status.members().forEach(member -> members.add(member(member)));
+    status.members().forEach(member -> members.add(memberJson(member)));
     node.set("keepalived", vipJson(status.address()));
     ObjectNode sessions = node.putObject("sessions");
     alwaysListedKinds().forEach(sessions::putObject);
@@ -88,15 +88,15 @@ public final class StatusJson {
   }
 
   /** Returns the output of {@code members -o json}, which is the member list of the status. */
-  public static ObjectNode members(NodeStatus status) {
+  public static ObjectNode membersJson(NodeStatus status) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     ArrayNode members = node.putArray("members");
-    status.members().forEach(member -> members.add(member(member)));
+    status.members().forEach(member -> members.add(memberJson(member)));
     return node;
   }
 
-  public static ObjectNode member(MemberStatus member) {
+  public static ObjectNode memberJson(MemberStatus member) {
     ObjectNode node = JSON.objectNode();
     node.put("name", member.name());
     node.put("address", member.address());
@@ -111,7 +111,7 @@ public final class StatusJson {
     node.put("clockErrorMs", member.clockErrorMs());
     node.put("state", member.state() == null ? null : member.state().name());
     MemberReadiness readiness = member.readiness();
-    node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.of(readiness));
+    node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.toJson(readiness));
     return node;
   }
 
@@ -152,8 +152,8 @@ public final class StatusJson {
     node.put("events", feed.events());
     node.put("malformed", feed.malformed());
     node.put("notAdopted", feed.notAdopted());
-    ObjectNode figures = node.putObject("figures");
-    feed.figures().forEach(figure -> figures.put(figure.name(), figure.value()));
+    ObjectNode metrics = node.putObject("figures");
+    feed.figures().forEach(metric -> metrics.put(metric.name(), metric.value()));
     return node;
   }
 }

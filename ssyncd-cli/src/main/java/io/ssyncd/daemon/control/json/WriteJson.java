@@ -13,7 +13,7 @@ public final class WriteJson {
 
   private WriteJson() {}
 
-  public static ObjectNode of(WriteReport report) {
+  public static ObjectNode toJson(WriteReport report) {
     ObjectNode node = JSON.objectNode();
     node.put("version", 1);
     node.put("result", report.result().word());

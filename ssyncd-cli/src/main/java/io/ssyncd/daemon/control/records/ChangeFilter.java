@@ -36,7 +36,7 @@ record ChangeFilter(
    *
    * @param redactor prevents unauthorized clients from searching secret keys
    */
-  static ChangeFilter of(ObjectNode request, SecretRedactor redactor) {
+  static ChangeFilter fromRequest(ObjectNode request, SecretRedactor redactor) {
     Set<String> operations = new TreeSet<>();
     request.path("ops").forEach(word -> operations.add(validateOperation(word.asText())));
     return new ChangeFilter(
@@ -47,7 +47,7 @@ record ChangeFilter(
             ? Optional.of(request.path("scope").asText())
             : Optional.empty(),
         request.hasNonNull("who")
-            ? Optional.of(SearchTerm.of(request.path("who").asText(), redactor))
+            ? Optional.of(SearchTerm.parse(request.path("who").asText(), redactor))
             : Optional.empty(),
         operations);
   }

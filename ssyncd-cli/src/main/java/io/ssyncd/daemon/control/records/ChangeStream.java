@@ -47,7 +47,7 @@ final class ChangeStream implements TableListener {
   private final BlockingQueue<AppliedEntry> queue = new LinkedBlockingQueue<>();
   private final AtomicInteger depth = new AtomicInteger();
   private final ChangeFilter filter;
-  private final SecretRedactor masked;
+  private final SecretRedactor redactor;
   private final Predicate<SessionKey> existsUnderOtherKey;
   private volatile boolean overrun;
   private volatile boolean evicted;
@@ -56,15 +56,15 @@ final class ChangeStream implements TableListener {
    * Creates a stream for one client.
    *
    * @param filter selects the changes to send
-   * @param masked hides secret session keys
+   * @param redactor hides secret session keys
    * @param existsUnderOtherKey tests whether a deleted session still exists under another key, as
    *     when its service is now identified by label instead of by position; such a deletion is not
    *     reported
    */
   ChangeStream(
-      ChangeFilter filter, SecretRedactor masked, Predicate<SessionKey> existsUnderOtherKey) {
+      ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {
     this.filter = filter;
-    this.masked = masked;
+    this.redactor = redactor;
     this.existsUnderOtherKey = existsUnderOtherKey;
   }
 
@@ -89,15 +89,15 @@ final class ChangeStream implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    offer(AppliedEntry.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
+    enqueue(AppliedEntry.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
   }
 
   @Override
   public void restored(long index) {
-    offer(AppliedEntry.ofSnapshot(index));
+    enqueue(AppliedEntry.ofSnapshot(index));
   }
 
-  private void offer(AppliedEntry applied) {
+  private void enqueue(AppliedEntry applied) {
     if (overrun || depth.addAndGet(applied.weight()) > MAX_QUEUED_CHANGES) {
       overrun = true;
     } else {
@@ -141,8 +141,8 @@ final class ChangeStream implements TableListener {
         depth.addAndGet(-next.weight());
         send(next, reply);
       }
-      if (masked.hasSkippedSecrets() && !skipReported) {
-        reply.sendItem(masked.markIfSecretsSkipped(JSON.objectNode().put("index", last)));
+      if (redactor.hasSkippedSecrets() && !skipReported) {
+        reply.sendItem(redactor.markIfSecretsSkipped(JSON.objectNode().put("index", last)));
         skipReported = true;
       }
       if (queue.isEmpty()) {
@@ -157,7 +157,7 @@ final class ChangeStream implements TableListener {
   }
 
   private void send(AppliedEntry applied, ControlResponse reply) throws IOException {
-    List<ObjectNode> changes = changes(applied);
+    List<ObjectNode> changes = toJsonItems(applied);
     for (ObjectNode change : changes) {
       reply.sendItem(change.put("index", applied.index()));
     }
@@ -166,19 +166,19 @@ final class ChangeStream implements TableListener {
     }
   }
 
-  private List<ObjectNode> changes(AppliedEntry applied) {
+  private List<ObjectNode> toJsonItems(AppliedEntry applied) {
     if (applied.restored()) {
-      return filter.matches("restored") ? List.of(op("restored")) : List.of();
+      return filter.matches("restored") ? List.of(newChangeItem("restored")) : List.of();
     }
     List<Mutation> mutations = mutations(applied.entry());
     if (!mutations.isEmpty()) {
-      return mutations.stream().flatMap(this::change).toList();
+      return mutations.stream().flatMap(this::mutationToJson).toList();
     }
     if (applied.entry() instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && !clear.equals(DropWatermark.NO_OP)) {
       Scope scope = clear.scope();
-      return clear(clear.kind(), scope == null ? null : scope.name()).toList();
+      return clearToJson(clear.kind(), scope == null ? null : scope.name()).toList();
     }
     return List.of();
   }
@@ -190,30 +190,30 @@ final class ChangeStream implements TableListener {
     return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
   }
 
-  private Stream<ObjectNode> change(Mutation change) {
+  private Stream<ObjectNode> mutationToJson(Mutation change) {
     if (change instanceof Mutation.Put put) {
       SessionRecord session = put.session();
       return filter.matches("put", session.key())
-          ? Stream.of(op("put").setAll(masked.recordToJson(session)))
+          ? Stream.of(newChangeItem("put").setAll(redactor.recordToJson(session)))
           : Stream.empty();
     }
     if (change instanceof Mutation.Delete delete) {
       return filter.matches("delete", delete.key()) && !existsUnderOtherKey.test(delete.key())
-          ? Stream.of(op("delete").setAll(masked.keyToJson(delete.key())))
+          ? Stream.of(newChangeItem("delete").setAll(redactor.keyToJson(delete.key())))
           : Stream.empty();
     }
-    return clear(change.scope().kind(), change.scope().name());
+    return clearToJson(change.scope().kind(), change.scope().name());
   }
 
-  private Stream<ObjectNode> clear(Kind kind, @Nullable String scope) {
+  private Stream<ObjectNode> clearToJson(Kind kind, @Nullable String scope) {
     if (!filter.matches("clear", kind, scope)) {
       return Stream.empty();
     }
-    ObjectNode node = op("clear").put("kind", kind.word());
+    ObjectNode node = newChangeItem("clear").put("kind", kind.word());
     return Stream.of(scope == null ? node : node.put("scope", scope));
   }
 
-  private static ObjectNode op(String word) {
+  private static ObjectNode newChangeItem(String word) {
     return JSON.objectNode().put("op", word);
   }
 }

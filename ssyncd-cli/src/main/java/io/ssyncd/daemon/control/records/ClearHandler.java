@@ -32,9 +32,10 @@ public final class ClearHandler implements ControlHandler {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
     Scope scope = kinds.parseScope(request);
-    boolean unheld = !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
+    boolean absentFromCluster =
+        !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
     SortedMap<Scope, Integer> cleared = ClusterCall.await(node.clear(kind, scope));
-    if (unheld && cleared.isEmpty()) {
+    if (absentFromCluster && cleared.isEmpty()) {
       reply.sendError(
           ExitCode.REFUSED,
           "there is nothing to clear: neither the cluster nor this host has records of " + scope);

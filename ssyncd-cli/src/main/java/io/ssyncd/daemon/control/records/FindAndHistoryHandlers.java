@@ -136,7 +136,7 @@ public final class FindAndHistoryHandlers {
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {
-    ChangeFilter filter = ChangeFilter.of(request, redactor);
+    ChangeFilter filter = ChangeFilter.fromRequest(request, redactor);
     if (filter.searchTerm().isEmpty()) {
       throw new IllegalArgumentException("specify a session key or a client address to search for");
     }

@@ -42,7 +42,7 @@ public final class PairModeWriteHandler implements ControlHandler {
     try {
       WriteReport report =
           write(WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
-      reply.sendResult(WriteJson.exitCode(report), WriteJson.of(report));
+      reply.sendResult(WriteJson.exitCode(report), WriteJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to Pound or the kernel failed", e.getCause());

@@ -62,15 +62,18 @@ public final class PurgeHandler implements ControlHandler {
               + UntrustedText.quote(address));
       return;
     }
-    boolean nothing = report.purged().isEmpty() && redactor.hasSkippedSecrets();
-    List<Scope> stays =
+    boolean onlySecretsSkipped = report.purged().isEmpty() && redactor.hasSkippedSecrets();
+    List<Scope> undeletableScopes =
         dryRun
             ? List.of()
             : findScopesWithoutLocalDelete(report, redactor.unredactedJson().kinds());
-    int done = stays.isEmpty() ? nothing ? ExitCode.NO_PERMISSION : ExitCode.OK : ExitCode.REFUSED;
+    int done =
+        undeletableScopes.isEmpty()
+            ? onlySecretsSkipped ? ExitCode.NO_PERMISSION : ExitCode.OK
+            : ExitCode.REFUSED;
     reply.sendResult(
         report.complete() ? done : ExitCode.TRY_AGAIN,
-        redactor.markIfSecretsSkipped(toJson(report, dryRun, stays)));
+        redactor.markIfSecretsSkipped(toJson(report, dryRun, undeletableScopes)));
   }
 
   /**
@@ -105,7 +108,7 @@ public final class PurgeHandler implements ControlHandler {
       String scope = request.path("scope").asText();
       all.add(record -> record.key().scopeName().equals(scope));
     }
-    int everywhere = all.size();
+    int scopeFilterCount = all.size();
     if (request.hasNonNull("olderThanSeconds")) {
       long seconds = request.path("olderThanSeconds").asLong(-1);
       if (seconds < 0 || seconds > MAX_AGE_SECONDS) {
@@ -115,14 +118,14 @@ public final class PurgeHandler implements ControlHandler {
       all.add(record -> record.usedMs() < since);
     }
     if (request.hasNonNull("key")) {
-      SearchTerm key = SearchTerm.of(request.path("key").asText(), redactor);
+      SearchTerm key = SearchTerm.parse(request.path("key").asText(), redactor);
       all.add(record -> key.matchesKey(record.key()));
     }
     if (request.hasNonNull("address")) {
-      SearchTerm address = SearchTerm.of(request.path("address").asText(), redactor);
+      SearchTerm address = SearchTerm.parse(request.path("address").asText(), redactor);
       all.add(record -> address.matches(record.key()));
     }
-    if (all.size() == everywhere) {
+    if (all.size() == scopeFilterCount) {
       throw new IllegalArgumentException(
           "specify a session key, a client address or a minimum age to purge; to delete all"
               + " records, use ssyncdctl clear");
@@ -130,9 +133,10 @@ public final class PurgeHandler implements ControlHandler {
     return record -> all.stream().allMatch(each -> each.test(record));
   }
 
-  private static ObjectNode toJson(PurgeReport report, boolean dryRun, List<Scope> stays) {
+  private static ObjectNode toJson(
+      PurgeReport report, boolean dryRun, List<Scope> undeletableScopes) {
     ObjectNode document = JSON.objectNode().put("version", 1);
-    boolean done = report.complete() && stays.isEmpty();
+    boolean done = report.complete() && undeletableScopes.isEmpty();
     document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
     ArrayNode scopes = document.putArray("scopes");
     for (Map.Entry<Scope, Integer> each : report.purged().entrySet()) {
@@ -147,8 +151,8 @@ public final class PurgeHandler implements ControlHandler {
     report.done().forEach(members.putArray("done")::add);
     report.open().forEach(members.putArray("open")::add);
     report.away().forEach(members.putArray("away")::add);
-    if (!stays.isEmpty()) {
-      stays.forEach(scope -> document.withArray("stays").add(scope.toString()));
+    if (!undeletableScopes.isEmpty()) {
+      undeletableScopes.forEach(scope -> document.withArray("stays").add(scope.toString()));
     }
     return document;
   }

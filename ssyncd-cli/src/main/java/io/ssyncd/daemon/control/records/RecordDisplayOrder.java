@@ -70,7 +70,7 @@ final class RecordDisplayOrder {
       part.stream()
           .map(record -> toSortable(record, redactor))
           .sorted()
-          .forEach(placed -> all.add(placed.record()));
+          .forEach(sortable -> all.add(sortable.record()));
     }
     return all;
   }
@@ -88,15 +88,16 @@ final class RecordDisplayOrder {
       Collection<SessionRecord> records, RecordJsonConverter json) {
     // Group by the service as stored in the replicated state first, so that its local name is
     // looked up once per service instead of once per session.
-    Map<ServiceKey, List<SessionRecord>> kept = new HashMap<>();
+    Map<ServiceKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();
-      kept.computeIfAbsent(
+      byStoredService
+          .computeIfAbsent(
               ServiceKey.of(key, json.storedServiceFields(key)), part -> new ArrayList<>())
           .add(record);
     }
     SortedMap<ServiceKey, List<SessionRecord>> parts = new TreeMap<>();
-    for (List<SessionRecord> equal : kept.values()) {
+    for (List<SessionRecord> equal : byStoredService.values()) {
       SessionKey first = equal.get(0).key();
       parts
           .computeIfAbsent(

@@ -38,11 +38,11 @@ public final class RecordQueryHandlers {
 
   private void show(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
-    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     for (Scope scope : requestedScopeCounts(request).keySet()) {
       for (SessionRecord session :
-          RecordDisplayOrder.sortForDisplay(node.table().records(scope), masked)) {
-        reply.sendItem(masked.recordToJson(session));
+          RecordDisplayOrder.sortForDisplay(node.table().records(scope), redactor)) {
+        reply.sendItem(redactor.recordToJson(session));
       }
     }
     reply.sendResult(ExitCode.OK, JSON.objectNode());

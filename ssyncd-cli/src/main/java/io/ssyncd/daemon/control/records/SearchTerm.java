@@ -59,7 +59,7 @@ final class SearchTerm {
    * @param redactor prevents unauthorized clients from matching secret keys
    * @throws IllegalArgumentException if the text is empty or too long
    */
-  static SearchTerm of(String text, SecretRedactor redactor) {
+  static SearchTerm parse(String text, SecretRedactor redactor) {
     if (text.isEmpty() || text.length() > MAX_CHARS) {
       throw new IllegalArgumentException(
           "specify a session key or a client address of 1 to " + MAX_CHARS + " characters");
@@ -109,7 +109,7 @@ final class SearchTerm {
     boolean equal = text.equals(utf8) || text.equals(latin1);
     // Searching for an IP address needs no permission check, because a secret key (Base64
     // credentials) never looks like an IP address.
-    return address != null ? equal : !aliasOnly && redactor.filterKeyMatch(key, equal);
+    return address != null ? equal : !aliasOnly && redactor.isVisibleKeyMatch(key, equal);
   }
 
   /**

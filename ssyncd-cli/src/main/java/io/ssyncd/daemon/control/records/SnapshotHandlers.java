@@ -47,9 +47,9 @@ public final class SnapshotHandlers {
 
   private void save(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
-    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
-    Optional<SavedTable> saved = node.save(to, masked::isForbiddenToClient);
+    Optional<SavedTable> saved = node.save(to, redactor::isForbiddenToClient);
     if (saved.isEmpty()) {
       throw new NotPermittedException(
           "the snapshot would contain session keys that may be passwords, so only "
@@ -57,7 +57,7 @@ public final class SnapshotHandlers {
               + " may save it");
     }
     to.flush();
-    reply.sendResult(ExitCode.OK, SavedSnapshotJson.of(saved.get()));
+    reply.sendResult(ExitCode.OK, SavedSnapshotJson.toJson(saved.get()));
   }
 
   private void restore(ObjectNode request, ControlResponse reply)
@@ -68,7 +68,7 @@ public final class SnapshotHandlers {
       RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean());
       reply.sendResult(
           ExitCode.OK,
-          SavedSnapshotJson.of(report.saved())
+          SavedSnapshotJson.toJson(report.saved())
               .put("entry", report.index())
               .put("kept", report.kept()));
     } catch (UnusableSnapshotException e) {
@@ -87,9 +87,9 @@ public final class SnapshotHandlers {
    * bytes would reset the connection, and the client would lose the error.
    */
   private static void drainBodyAndSendError(
-      InputStream body, ControlResponse reply, int exit, Exception why) throws IOException {
+      InputStream body, ControlResponse reply, int exit, Exception cause) throws IOException {
     body.transferTo(OutputStream.nullOutputStream());
-    reply.sendError(exit, String.valueOf(why.getMessage()));
+    reply.sendError(exit, String.valueOf(cause.getMessage()));
   }
 
   private void abandon(ControlResponse reply)

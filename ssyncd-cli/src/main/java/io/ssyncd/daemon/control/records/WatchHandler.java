@@ -22,11 +22,11 @@ public final class WatchHandler implements ControlHandler {
   @Override
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, NotPermittedException {
-    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     ChangeStream watch =
         new ChangeStream(
-            ChangeFilter.of(request, masked),
-            masked,
+            ChangeFilter.fromRequest(request, redactor),
+            redactor,
             key -> node.known().other(key, node.table()) != null);
     reply.markLongLived(watch::evict);
     node.onApplied(watch);

@@ -32,7 +32,7 @@ public final class WriteHandler implements ControlHandler {
     try {
       WriteReport report =
           node.write(parseRequest(request, new ConfiguredRecordKinds(node.kinds()))).get();
-      reply.sendResult(WriteJson.exitCode(report), WriteJson.of(report));
+      reply.sendResult(WriteJson.exitCode(report), WriteJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to Pound or the kernel failed", e.getCause());

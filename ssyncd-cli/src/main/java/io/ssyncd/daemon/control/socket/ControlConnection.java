@@ -102,7 +102,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   @Override
   public ControlClientCredentials clientCredentials() throws IOException {
-    return ControlClientCredentials.of(channel, role);
+    return ControlClientCredentials.fromSocketPeer(channel, role);
   }
 
   @Override
@@ -239,7 +239,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     try {
       channel.close();
     } catch (IOException e) {
-      log.debug("Cannot close a control connection: {}", ErrorText.of(e));
+      log.debug("Cannot close a control connection: {}", ErrorText.describe(e));
     }
   }
 }

@@ -165,7 +165,8 @@ public final class ControlSocket implements AutoCloseable {
           return;
         }
       } catch (IOException e) {
-        log.warn("Cannot accept a connection on the control socket {}: {}", path, ErrorText.of(e));
+        log.warn(
+            "Cannot accept a connection on the control socket {}: {}", path, ErrorText.describe(e));
         LockSupport.parkNanos(ACCEPT_PAUSE.toNanos());
       }
     }
@@ -202,7 +203,8 @@ public final class ControlSocket implements AutoCloseable {
       }
     } catch (IOException e) {
       log.debug(
-          "A control connection closed before the response was complete: {}", ErrorText.of(e));
+          "A control connection closed before the response was complete: {}",
+          ErrorText.describe(e));
     } catch (RuntimeException e) {
       log.error("A control request failed because of an internal error.", e);
     } finally {
@@ -212,8 +214,9 @@ public final class ControlSocket implements AutoCloseable {
 
   private void authorizeAndDispatch(ObjectNode request, ControlConnection connection)
       throws IOException {
-    String verb = request.path("verb").asText();
-    if (role.allowsCommand(verb) || connection.clientCredentials().role().allowsCommand(verb)) {
+    String command = request.path("verb").asText();
+    if (role.allowsCommand(command)
+        || connection.clientCredentials().role().allowsCommand(command)) {
       requests.dispatch(request, connection);
     } else {
       connection.sendError(
@@ -221,7 +224,7 @@ public final class ControlSocket implements AutoCloseable {
           "permission denied: the group in "
               + role.configKey()
               + " has read-only access; run "
-              + UntrustedText.quote(verb)
+              + UntrustedText.quote(command)
               + " as root or as a user of the group in control.group");
     }
   }
@@ -273,7 +276,7 @@ public final class ControlSocket implements AutoCloseable {
             "The control socket {} was deleted and cannot be re-created, so ssyncdctl cannot"
                 + " connect: {}",
             path,
-            ErrorText.of(e));
+            ErrorText.describe(e));
       }
     }
   }
@@ -286,18 +289,18 @@ public final class ControlSocket implements AutoCloseable {
   }
 
   private void closeStalledConnections() {
-    int cut = 0;
+    int closedCount = 0;
     for (ControlConnection connection : open) {
       if (connection.hasTimedOut(requestTimeout, stallTimeout)) {
         connection.close();
-        cut++;
+        closedCount++;
       }
     }
-    if (cut > 0) {
+    if (closedCount > 0) {
       log.warn(
           "Disconnected {} stalled clients from the control socket. Each had either sent no"
               + " complete request within {} s, or stopped reading its response for {} s.",
-          cut,
+          closedCount,
           requestTimeout.toSeconds(),
           stallTimeout.toSeconds());
     }
@@ -310,7 +313,7 @@ public final class ControlSocket implements AutoCloseable {
       server.close();
       Files.deleteIfExists(path);
     } catch (IOException e) {
-      log.warn("Cannot remove the control socket {}: {}", path, ErrorText.of(e));
+      log.warn("Cannot remove the control socket {}: {}", path, ErrorText.describe(e));
     }
     reaper.shutdownNow();
     open.forEach(ControlConnection::close);

@@ -64,7 +64,8 @@ final class ControlSocketFile {
       return server;
     } catch (IOException e) {
       closeAndDelete(server, path);
-      throw new IOException("cannot create the control socket " + path + ": " + ErrorText.of(e), e);
+      throw new IOException(
+          "cannot create the control socket " + path + ": " + ErrorText.describe(e), e);
     }
   }
 
@@ -137,7 +138,7 @@ final class ControlSocketFile {
       }
     } catch (IOException e) {
       throw new IOException(
-          "cannot create the directory of the control socket: " + ErrorText.of(e), e);
+          "cannot create the directory of the control socket: " + ErrorText.describe(e), e);
     }
   }
 
@@ -174,8 +175,8 @@ final class ControlSocketFile {
     Object group = Files.getAttribute(socket, "unix:gid");
     for (Path on = socket.getParent(); on != null; on = on.getParent()) {
       boolean its = Files.getAttribute(on, "unix:gid").equals(group);
-      int may = its ? GROUP_EXECUTE | OTHERS_EXECUTE : OTHERS_EXECUTE;
-      if (((int) Files.getAttribute(on, "unix:mode") & may) == 0) {
+      int searchBits = its ? GROUP_EXECUTE | OTHERS_EXECUTE : OTHERS_EXECUTE;
+      if (((int) Files.getAttribute(on, "unix:mode") & searchBits) == 0) {
         log.warn(
             "The group named in the setting {} cannot reach its control socket, because the group"
                 + " may not enter the directory {}. Run: chmod o+x {}",

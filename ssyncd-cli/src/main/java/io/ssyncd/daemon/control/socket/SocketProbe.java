@@ -27,7 +27,7 @@ public final class SocketProbe {
       return false;
     } catch (IOException e) {
       throw new IOException(
-          "cannot check whether another daemon is using " + path + ": " + ErrorText.of(e), e);
+          "cannot check whether another daemon is using " + path + ": " + ErrorText.describe(e), e);
     }
   }
 }

@@ -73,8 +73,9 @@ final class BackendSessionCounter {
   synchronized Counts currentCounts() {
     long nanos = System.nanoTime();
     long index = table.get().appliedIndex();
-    boolean old = countedIndex < 0 || nanos - countedNanos >= MIN_RECOUNT_INTERVAL.toNanos();
-    if (old && index != countedIndex) {
+    boolean cacheExpired =
+        countedIndex < 0 || nanos - countedNanos >= MIN_RECOUNT_INTERVAL.toNanos();
+    if (cacheExpired && index != countedIndex) {
       counted = count(table.get(), json.get());
       countedIndex = index;
       countedNanos = System.nanoTime();
@@ -103,13 +104,15 @@ final class BackendSessionCounter {
    * Builds one JSON row per backend. Counts are merged if the replicated state refers to the same
    * backend in several ways, such as by label and by position.
    */
-  private Counts toDisplayRows(RecordJsonConverter as) {
+  private Counts toDisplayRows(RecordJsonConverter converter) {
     Map<Backend, Long> sessions = new HashMap<>();
     for (Count count : counted) {
       SessionRecord sample = count.sample;
       Backend backend =
           new Backend(
-              sample.key().scope(), as.serviceFields(sample.key()), as.backendFields(sample));
+              sample.key().scope(),
+              converter.serviceFields(sample.key()),
+              converter.backendFields(sample));
       sessions.merge(backend, count.sessions, Long::sum);
     }
     List<ObjectNode> rows =

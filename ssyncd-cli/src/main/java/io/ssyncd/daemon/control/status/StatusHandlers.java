@@ -42,12 +42,12 @@ public final class StatusHandlers {
   private void handleStatus(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
     NodeStatus status = node.status();
-    ObjectNode document = StatusJson.of(status);
-    SecretRedactor masked = SecretRedactor.forRequest(node, request, reply);
-    document.put("digest", masked.digestFormatter(node.table()).apply(status.digest()));
+    ObjectNode document = StatusJson.toJson(status);
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    document.put("digest", redactor.digestFormatter(node.table()).apply(status.digest()));
     document.put("cluster", node.cluster());
-    document.set("materialise", StandbySyncJson.of(node.followed()));
-    document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    document.set("materialise", StandbySyncJson.toJson(node.followed()));
+    document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     if (request.path("details").asBoolean()) {
       // Only the text output of the status command requests member details, so they are not part of
       // the stable JSON format.
@@ -71,6 +71,6 @@ public final class StatusHandlers {
   }
 
   private void handleMembers(ControlResponse reply) throws IOException {
-    reply.sendResult(ExitCode.OK, StatusJson.members(node.status()));
+    reply.sendResult(ExitCode.OK, StatusJson.membersJson(node.status()));
   }
 }

@@ -90,11 +90,11 @@ public final class StatusPageData {
 
   /** Returns the current cluster status as JSON for the status page. */
   public ObjectNode currentStatus() {
-    ObjectNode document = of(node.status());
+    ObjectNode document = toPublicJson(node.status());
     addDetails(document, node.memberDetails());
     document.put("cluster", node.cluster());
-    document.set("materialise", StandbySyncJson.of(node.followed()));
-    document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    document.set("materialise", StandbySyncJson.toJson(node.followed()));
+    document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     extraSections.forEach((field, part) -> document.set(field, part.get()));
     return document;
   }
@@ -102,8 +102,8 @@ public final class StatusPageData {
   /**
    * Returns the part of the status page's JSON that can be derived from the member status alone.
    */
-  static ObjectNode of(NodeStatus status) {
-    ObjectNode all = StatusJson.of(status);
+  static ObjectNode toPublicJson(NodeStatus status) {
+    ObjectNode all = StatusJson.toJson(status);
     ObjectNode document = all.deepCopy().retain(PUBLIC_STATUS_FIELDS);
     document.put("at", Instant.now().toString());
     document.put("health", HEALTH.get(StatusJson.exitCode(status)));
@@ -187,7 +187,8 @@ public final class StatusPageData {
     List<List<Warning>> groups = WarningGroups.groupByCause(status.warnings());
     for (int group = 0; group < groups.size(); group++) {
       for (Warning warning : groups.get(group)) {
-        warnings.add(WarningsJson.encode(Redaction.forPublic(warning)).put("group", group));
+        warnings.add(
+            WarningsJson.encode(Redaction.redactForStatusPage(warning)).put("group", group));
       }
     }
     return warnings;
@@ -285,7 +286,7 @@ public final class StatusPageData {
     return counted.rows();
   }
 
-  private static String serviceLabel(JsonNode place) {
-    return place.has("service") ? SessionLocationText.describe(new RecordView(place)) : "";
+  private static String serviceLabel(JsonNode location) {
+    return location.has("service") ? SessionLocationText.describe(new RecordView(location)) : "";
   }
 }

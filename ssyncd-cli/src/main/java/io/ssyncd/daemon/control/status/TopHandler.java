@@ -47,7 +47,7 @@ public final class TopHandler implements ControlHandler {
     document.put("appliedIndex", status.appliedIndex());
     document.put("changes", node.mutations());
     ArrayNode members = document.putArray("members");
-    status.members().forEach(member -> members.add(StatusJson.member(member)));
+    status.members().forEach(member -> members.add(StatusJson.memberJson(member)));
     ArrayNode feeds = document.putArray("feeds");
     for (NodeStatus.FeedStatus feed : status.feeds()) {
       feeds
@@ -73,7 +73,7 @@ public final class TopHandler implements ControlHandler {
     ArrayNode rows = document.putArray("backends");
     counts.rows().forEach(rows::add);
     document.put("moreBackends", counts.more());
-    document.set("failovers", FailoversJson.of(node.leaderChanges()));
+    document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     document.set("warnings", WarningsJson.encode(status.warnings()));
     reply.sendResult(StatusJson.exitCode(status), document);
   }

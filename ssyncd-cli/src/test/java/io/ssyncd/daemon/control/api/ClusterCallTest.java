@@ -16,7 +16,7 @@ class ClusterCallTest {
 
   @Test
   void transferWithDatasetsSendsProgressUntilItFinishes() {
-    RecordingReply heard =
+    RecordingReply reply =
         new RecordingReply() {
           @Override
           public void flush() {
@@ -24,17 +24,17 @@ class ClusterCallTest {
           }
         };
     assertThatThrownBy(
-            () -> ClusterCall.awaitLeadershipTransfer(transfer, Duration.ofMinutes(2), heard))
+            () -> ClusterCall.awaitLeadershipTransfer(transfer, Duration.ofMinutes(2), reply))
         .isInstanceOf(LogUnavailableException.class)
         .hasMessage("lb2 has no copy");
-    assertThat(heard.items).hasSize(1);
+    assertThat(reply.items).hasSize(1);
   }
 
   @Test
   void transferWithoutDatasetsSendsNoProgress() throws Exception {
-    RecordingReply heard = new RecordingReply();
+    RecordingReply reply = new RecordingReply();
     ClusterCall.awaitLeadershipTransfer(
-        transfer.completeOnTimeout(null, 1200, TimeUnit.MILLISECONDS), Duration.ZERO, heard);
-    assertThat(heard.items).isEmpty();
+        transfer.completeOnTimeout(null, 1200, TimeUnit.MILLISECONDS), Duration.ZERO, reply);
+    assertThat(reply.items).isEmpty();
   }
 }

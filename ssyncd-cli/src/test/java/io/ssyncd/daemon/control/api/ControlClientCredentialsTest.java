@@ -67,7 +67,7 @@ class ControlClientCredentialsTest {
   private static Path socket;
   private static volatile boolean passwords;
   private static SyncNode node;
-  private static ControlDispatcher verbs;
+  private static ControlDispatcher dispatcher;
   private static ControlSockets sockets;
 
   @BeforeAll
@@ -91,13 +91,14 @@ class ControlClientCredentialsTest {
                 List.of(session(UNNAMED, PASSWORD, 0), session(WEB, "ann", 0)),
                 ControlClientCredentialsTest::isSecret)
             .start(dir.resolve("data"));
-    verbs = new ControlDispatcher(node, () -> {});
-    verbs.register(new LegacyCompatibility(settings, node).handlersByName());
-    verbs.register(NoFileSetsHandler.handlersByName());
-    verbs.register(NoDatasetsHandler.handlersByName());
+    dispatcher = new ControlDispatcher(node, () -> {});
+    dispatcher.register(new LegacyCompatibility(settings, node).handlersByName());
+    dispatcher.register(NoFileSetsHandler.handlersByName());
+    dispatcher.register(NoDatasetsHandler.handlersByName());
     // The real reload handler needs a configuration file, so this test registers a stub.
-    verbs.register(Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
-    sockets = new ControlSockets(settings.control(), verbs);
+    dispatcher.register(
+        Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
+    sockets = new ControlSockets(settings.control(), dispatcher);
     sockets.start();
 
     copyClasses();
@@ -127,10 +128,10 @@ class ControlClientCredentialsTest {
   void commandPermissionsMatchTheAccessGuide() throws Exception {
     passwords = false;
     Map<String, String> requests = new LinkedHashMap<>();
-    verbs
+    dispatcher
         .commandNames()
-        .forEach(verb -> requests.put("`" + verb + "`", "{\"verb\":\"" + verb + "\"}"));
-    String table = table(requests);
+        .forEach(command -> requests.put("`" + command + "`", "{\"verb\":\"" + command + "\"}"));
+    String table = permissionTable(requests);
 
     passwords = true;
     requests.clear();
@@ -143,7 +144,7 @@ class ControlClientCredentialsTest {
     requests.put("`snapshot-restore`", "{\"verb\":\"snapshot-restore\"}");
     requests.put("`import`", "{\"verb\":\"import\"}");
 
-    assertThat(Files.readString(PAGE)).contains(table).contains(table(requests));
+    assertThat(Files.readString(PAGE)).contains(table).contains(permissionTable(requests));
   }
 
   /** A viewer with the full state digest could use it to verify guesses of secret session keys. */
@@ -152,10 +153,10 @@ class ControlClientCredentialsTest {
     List<String> request = List.of("{\"verb\":\"status\"}");
     Process viewer = CLIENT_PROCESSES.get(GROUPS.size());
     passwords = false;
-    assertThat(answers(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{16}\"");
+    assertThat(sendRequests(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{16}\"");
     passwords = true;
-    assertThat(answers(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{8}\"");
-    assertThat(answers(CLIENT_PROCESSES.get(0), request).get(0))
+    assertThat(sendRequests(viewer, request).get(0)).containsPattern("\"digest\":\"[0-9a-f]{8}\"");
+    assertThat(sendRequests(CLIENT_PROCESSES.get(0), request).get(0))
         .containsPattern("\"digest\":\"[0-9a-f]{16}\"");
   }
 
@@ -163,10 +164,10 @@ class ControlClientCredentialsTest {
    * Sends each request as every user and returns the permissions as Markdown table rows, formatted
    * as in the access guide.
    */
-  private static String table(Map<String, String> requests) throws IOException {
+  private static String permissionTable(Map<String, String> requests) throws IOException {
     List<List<String>> columns = new ArrayList<>();
-    for (Process asker : CLIENT_PROCESSES) {
-      columns.add(answers(asker, requests.values()));
+    for (Process client : CLIENT_PROCESSES) {
+      columns.add(sendRequests(client, requests.values()));
     }
     StringBuilder rows = new StringBuilder();
     int row = 0;
@@ -181,25 +182,25 @@ class ControlClientCredentialsTest {
     return rows.toString();
   }
 
-  private static List<String> answers(Process asker, Collection<String> requests)
+  private static List<String> sendRequests(Process client, Collection<String> requests)
       throws IOException {
-    Writer to = asker.outputWriter(UTF_8);
-    BufferedReader from = asker.inputReader(UTF_8);
-    List<String> answers = new ArrayList<>();
+    Writer to = client.outputWriter(UTF_8);
+    BufferedReader from = client.inputReader(UTF_8);
+    List<String> responses = new ArrayList<>();
     for (String request : requests) {
       to.write(request + "\n");
       to.flush();
-      answers.add(from.readLine());
+      responses.add(from.readLine());
     }
-    return answers;
+    return responses;
   }
 
   /**
    * Returns whether the request passed the permission check, even if it failed for another reason.
    */
-  private static boolean wasPermitted(String answer) {
-    assertThat(answer).matches("Permission denied|\\{\"(item|exit)\":.*");
-    return answer.startsWith("{") && !answer.startsWith("{\"exit\":77,");
+  private static boolean wasPermitted(String response) {
+    assertThat(response).matches("Permission denied|\\{\"(item|exit)\":.*");
+    return response.startsWith("{") && !response.startsWith("{\"exit\":77,");
   }
 
   private static Process startClientProcess(String user, String group) throws IOException {

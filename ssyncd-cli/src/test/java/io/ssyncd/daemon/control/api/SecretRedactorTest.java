@@ -69,7 +69,7 @@ class SecretRedactorTest {
       try (SocketChannel client = SocketChannel.open(address);
           SocketChannel accepted = server.accept()) {
         assertThat(client.isConnected()).isTrue();
-        assertThat(ControlClientCredentials.of(accepted, ControlAccessRole.VIEWERS))
+        assertThat(ControlClientCredentials.fromSocketPeer(accepted, ControlAccessRole.VIEWERS))
             .as("the daemon's own user, by whatever socket")
             .isEqualTo(
                 new ControlClientCredentials(

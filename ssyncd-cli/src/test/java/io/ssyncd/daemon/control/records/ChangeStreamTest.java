@@ -35,7 +35,7 @@ public class ChangeStreamTest {
   private static final Predicate<SessionKey> GONE = key -> false;
 
   private final ChangeStream watch =
-      new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.masked(key -> false), GONE);
+      new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), GONE);
 
   @Test
   void streamsChangesInLogOrderWithTheirIndex() {
@@ -71,7 +71,7 @@ public class ChangeStreamTest {
   @Test
   void aSecretKeyIsNotShown() {
     ChangeStream masking =
-        new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.masked(key -> true), GONE);
+        new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> true), GONE);
     masking.applied(8, batch(new Mutation.Put(SESSION), new Mutation.Delete(KEY)), Outcome.APPLIED);
 
     assertThat(items(masking, 7, 3))
@@ -84,7 +84,7 @@ public class ChangeStreamTest {
   @Test
   void omitsDeleteWhenSessionStillExistsUnderAnotherKey() {
     ChangeStream labels =
-        new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.masked(key -> false), KEY::equals);
+        new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);
     HttpKey other = new HttpKey("f1", 1, 2, Bytes.utf8("other"));
     labels.applied(8, batch(new Mutation.Delete(KEY)), Outcome.APPLIED);
     labels.applied(9, batch(new Mutation.Delete(other)), Outcome.APPLIED);
@@ -101,8 +101,8 @@ public class ChangeStreamTest {
     request.putArray("ops").add("delete").add("clear");
     ChangeStream filtered =
         new ChangeStream(
-            ChangeFilter.of(request, FakeLocalRecordView.masked(key -> false)),
-            FakeLocalRecordView.masked(key -> false),
+            ChangeFilter.fromRequest(request, FakeLocalRecordView.redactor(key -> false)),
+            FakeLocalRecordView.redactor(key -> false),
             GONE);
     HttpKey other = new HttpKey("f1", 1, 2, Bytes.utf8("other"));
     filtered.applied(
@@ -128,9 +128,10 @@ public class ChangeStreamTest {
 
   @Test
   void reportsSkippedSecretKeysOnlyOnce() {
-    SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
+    SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("who", "client");
-    ChangeStream guessing = new ChangeStream(ChangeFilter.of(request, masked), masked, GONE);
+    ChangeStream guessing =
+        new ChangeStream(ChangeFilter.fromRequest(request, masked), masked, GONE);
     guessing.applied(8, batch(new Mutation.Put(SESSION)), Outcome.APPLIED);
     guessing.applied(9, batch(new Mutation.Put(SESSION)), Outcome.APPLIED);
 
@@ -147,7 +148,8 @@ public class ChangeStreamTest {
     ObjectNode request = JsonNodeFactory.instance.objectNode();
     request.putArray("ops").add("puts");
 
-    assertThatThrownBy(() -> ChangeFilter.of(request, FakeLocalRecordView.masked(key -> false)))
+    assertThatThrownBy(
+            () -> ChangeFilter.fromRequest(request, FakeLocalRecordView.redactor(key -> false)))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("\"puts\"");
   }
@@ -159,7 +161,7 @@ public class ChangeStreamTest {
             Collections.nCopies(ChangeStream.MAX_QUEUED_CHANGES, new Mutation.Put(SESSION))
                 .toArray(Mutation[]::new));
     watch.applied(1, full, Outcome.APPLIED);
-    Collected reply = new Collected(Integer.MAX_VALUE);
+    DisconnectingReply reply = new DisconnectingReply(Integer.MAX_VALUE);
 
     watch.stream(reply, 0);
 
@@ -176,18 +178,18 @@ public class ChangeStreamTest {
   }
 
   private static List<String> items(ChangeStream of, long index, int count) {
-    Collected reply = new Collected(count);
+    DisconnectingReply reply = new DisconnectingReply(count);
     assertThatThrownBy(() -> of.stream(reply, index)).hasMessage("the client left");
     return reply.items;
   }
 
-  private static final class Collected implements ControlResponse {
+  private static final class DisconnectingReply implements ControlResponse {
     private final List<String> items = new ArrayList<>();
-    private final int most;
+    private final int maxItems;
     private String error = "";
 
-    Collected(int most) {
-      this.most = most;
+    DisconnectingReply(int maxItems) {
+      this.maxItems = maxItems;
     }
 
     @Override
@@ -197,7 +199,7 @@ public class ChangeStreamTest {
 
     @Override
     public void flush() throws IOException {
-      if (items.size() >= most) {
+      if (items.size() >= maxItems) {
         throw new IOException("the client left");
       }
     }

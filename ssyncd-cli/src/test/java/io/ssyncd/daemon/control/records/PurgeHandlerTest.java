@@ -40,7 +40,7 @@ class PurgeHandlerTest {
         new ObjectNode[] {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")
         }) {
-      SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
+      SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
       assertThat(PurgeHandler.parseRecordFilter(request, NOW_MS, masked).test(KEY))
           .isEqualTo(!request.has("key"));
       assertThat(masked.hasSkippedSecrets()).as("%s", request).isFalse();
@@ -73,25 +73,25 @@ class PurgeHandlerTest {
 
   @Test
   void rejectsMissingOrInvalidFilter() {
-    assertThatThrownBy(() -> which(request().put("kind", "http")))
+    assertThatThrownBy(() -> parseFilter(request().put("kind", "http")))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> which(request().put("olderThanSeconds", -1)))
+    assertThatThrownBy(() -> parseFilter(request().put("olderThanSeconds", -1)))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> which(request().put("key", "")))
+    assertThatThrownBy(() -> parseFilter(request().put("key", "")))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
-  private static Predicate<SessionRecord> which(ObjectNode request) {
+  private static Predicate<SessionRecord> parseFilter(ObjectNode request) {
     return PurgeHandler.parseRecordFilter(
-        request, NOW_MS, FakeLocalRecordView.masked(key -> false));
+        request, NOW_MS, FakeLocalRecordView.redactor(key -> false));
   }
 
   private static void assertMatches(
       ObjectNode request, boolean key, boolean byAddress, boolean entry) {
-    var which = which(request);
-    assertThat(which.test(KEY)).isEqualTo(key);
-    assertThat(which.test(BY_ADDRESS)).isEqualTo(byAddress);
-    assertThat(which.test((SessionRecord) ENTRY)).isEqualTo(entry);
+    var filter = parseFilter(request);
+    assertThat(filter.test(KEY)).isEqualTo(key);
+    assertThat(filter.test(BY_ADDRESS)).isEqualTo(byAddress);
+    assertThat(filter.test((SessionRecord) ENTRY)).isEqualTo(entry);
   }
 
   private static HttpSession http(String farm, String key, long lastMs) {

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.control.records;
 
-import static io.ssyncd.daemon.control.FakeLocalRecordView.ELSEWHERE;
+import static io.ssyncd.daemon.control.FakeLocalRecordView.UNKNOWN_SERVICE;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.UNNAMED;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.WEB;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.session;
@@ -27,7 +27,7 @@ class RecordDisplayOrderTest {
   void sortsByLocalPoundServiceOrderWithUnknownServicesLast() {
     List<SessionRecord> all =
         List.of(
-            session(ELSEWHERE, "a", 0),
+            session(UNKNOWN_SERVICE, "a", 0),
             session(UNNAMED, "b", 0),
             session(WEB, "d", 1),
             sessionByPosition(0, "c", 0),
@@ -44,7 +44,7 @@ class RecordDisplayOrderTest {
   void countsSessionsPerServiceWhetherStoredByLabelOrPosition() {
     Map<SessionRecord, Integer> all =
         Map.of(
-            session(ELSEWHERE, "a", 0), 1,
+            session(UNKNOWN_SERVICE, "a", 0), 1,
             session(UNNAMED, "b", 0), 2,
             session(WEB, "d", 1), 3,
             sessionByPosition(0, "c", 0), 4);
@@ -66,7 +66,7 @@ class RecordDisplayOrderTest {
    */
   @Test
   void sortsSecretKeysByHashedName() {
-    SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
+    SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     List<SessionRecord> all = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
       all.add(session(WEB, "k" + i, 0));

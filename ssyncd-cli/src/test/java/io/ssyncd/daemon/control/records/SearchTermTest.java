@@ -43,14 +43,14 @@ class SearchTermTest {
   void secretKeyMatchesOnlyByHashedNameAndSkipIsReported() {
     HttpKey secret = http(text("YWxpY2U6c2VjcmV0"));
     for (String guess : new String[] {"YWxpY2U6c2VjcmV0", "bm9ib2R5Om5vbmU="}) {
-      SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
-      assertThat(SearchTerm.of(guess, masked).matches(secret)).as(guess).isFalse();
+      SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
+      assertThat(SearchTerm.parse(guess, masked).matches(secret)).as(guess).isFalse();
       assertThat(masked.hasSkippedSecrets()).as("told alike, whether it was right").isTrue();
     }
-    SecretRedactor masked = FakeLocalRecordView.masked(key -> true);
-    assertThat(SearchTerm.of("hidden-" + KeyName.of(secret), masked).matches(secret)).isTrue();
-    assertThat(SearchTerm.of("hidden-00000000", masked).matches(secret)).isFalse();
-    assertThat(SearchTerm.of("10.0.0.7", masked).matches(http(text("10.0.0.7"))))
+    SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
+    assertThat(SearchTerm.parse("hidden-" + KeyName.of(secret), masked).matches(secret)).isTrue();
+    assertThat(SearchTerm.parse("hidden-00000000", masked).matches(secret)).isFalse();
+    assertThat(SearchTerm.parse("10.0.0.7", masked).matches(http(text("10.0.0.7"))))
         .as("an address is no password, though the service is not known here")
         .isTrue();
     assertThat(masked.hasSkippedSecrets()).isFalse();
@@ -106,7 +106,7 @@ class SearchTermTest {
   }
 
   private static SearchTerm searchTerm(String text) {
-    return SearchTerm.of(text, FakeLocalRecordView.masked(key -> false));
+    return SearchTerm.parse(text, FakeLocalRecordView.redactor(key -> false));
   }
 
   private static byte[] text(String text) {

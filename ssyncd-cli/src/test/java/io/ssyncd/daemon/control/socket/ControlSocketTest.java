@@ -277,9 +277,9 @@ class ControlSocketTest {
       channel.write(ByteBuffer.wrap("{}\n".getBytes(StandardCharsets.UTF_8)));
       assertThat(channel.read(ByteBuffer.allocate(64))).isPositive();
       channel.write(ByteBuffer.wrap("\n".getBytes(StandardCharsets.UTF_8)));
-      ByteBuffer answer = ByteBuffer.allocate(64);
-      assertThat(channel.read(answer)).isPositive();
-      assertThat(StandardCharsets.UTF_8.decode(answer.flip()).toString()).contains("\"exit\":0");
+      ByteBuffer response = ByteBuffer.allocate(64);
+      assertThat(channel.read(response)).isPositive();
+      assertThat(StandardCharsets.UTF_8.decode(response.flip()).toString()).contains("\"exit\":0");
     }
   }
 
@@ -322,13 +322,13 @@ class ControlSocketTest {
       while (out.hasRemaining()) {
         channel.write(out);
       }
-      StringBuilder answer = new StringBuilder();
+      StringBuilder response = new StringBuilder();
       ByteBuffer in = ByteBuffer.allocate(4096);
       while (channel.read(in) >= 0) {
-        answer.append(StandardCharsets.UTF_8.decode(in.flip()));
+        response.append(StandardCharsets.UTF_8.decode(in.flip()));
         in.clear();
       }
-      return answer.toString();
+      return response.toString();
     }
   }
 }

@@ -63,7 +63,7 @@ class BackendSessionCounterTest {
     batch(
         new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.WEB, "a", 1)),
         new Mutation.Put(FakeLocalRecordView.sessionByPosition(0, "b", 1)),
-        new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.ELSEWHERE, "c", 1)));
+        new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.UNKNOWN_SERVICE, "c", 1)));
 
     assertThat(counts.currentCounts().rows())
         .map(ObjectNode::toString)

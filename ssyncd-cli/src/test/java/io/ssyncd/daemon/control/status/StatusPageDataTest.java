@@ -72,7 +72,8 @@ class StatusPageDataTest {
   @Test
   void showsHealthAndWarningsButNoDigestOrClientAddress() {
     ObjectNode overview =
-        StatusPageData.of(status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
+        StatusPageData.toPublicJson(
+            status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
 
     assertThat(overview.path("health").asText()).isEqualTo("degraded");
     JsonNode warning = overview.path("warnings").path(0);
@@ -86,7 +87,7 @@ class StatusPageDataTest {
   @Test
   void hidesDetailsOfSecurityWarnings() {
     ObjectNode overview =
-        StatusPageData.of(
+        StatusPageData.toPublicJson(
             status(
                 new TreeMap<>(),
                 new Warning("others-can-change", "chmod go-w /srv/hook"),
@@ -112,7 +113,7 @@ class StatusPageDataTest {
     for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
       for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
         ObjectNode overview =
-            StatusPageData.of(status(new TreeMap<>(), new Warning(code, text, fields)));
+            StatusPageData.toPublicJson(status(new TreeMap<>(), new Warning(code, text, fields)));
 
         assertThat(overview.toString()).as(code).doesNotContain(CLIENT);
         assertThat(overview.at("/warnings/0/text").asText()).contains("(lb1, nft)");
@@ -125,7 +126,7 @@ class StatusPageDataTest {
   void ordersWarningsByGroupWithTheCauseFirst() {
     Map<String, String> nft = Map.of("member", "lb1", "subject", "nft");
     ObjectNode overview =
-        StatusPageData.of(
+        StatusPageData.toPublicJson(
             status(
                 new TreeMap<>(),
                 new Warning("sink-partial", "", nft),
@@ -144,7 +145,7 @@ class StatusPageDataTest {
       sessions.put(Scope.table("t" + i), i);
     }
 
-    ObjectNode overview = StatusPageData.of(status(sessions));
+    ObjectNode overview = StatusPageData.toPublicJson(status(sessions));
 
     assertThat(overview.path("moreScopes").asInt()).isEqualTo(3);
     assertThat(overview.path("scopes")).hasSize(StatusPageData.MAX_SCOPES);
@@ -163,7 +164,7 @@ class StatusPageDataTest {
       records.put(Scope.table("t" + i), 1);
     }
 
-    assertThat(StatusPageData.of(status(records)).path("records").properties())
+    assertThat(StatusPageData.toPublicJson(status(records)).path("records").properties())
         .extracting(kind -> kind.getKey() + " " + kind.getValue())
         .containsExactlyInAnyOrder(
             "http 30", "nft 100", "custom 7", "recent " + StatusPageData.MAX_SCOPES);
@@ -171,7 +172,7 @@ class StatusPageDataTest {
 
   @Test
   void addsTheDetailsOfEachMemberByName() {
-    ObjectNode overview = StatusPageData.of(status(new TreeMap<>()));
+    ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
     StatusPageData.addDetails(
         overview,
@@ -188,7 +189,7 @@ class StatusPageDataTest {
 
   @Test
   void reportsMissingDetailsAsNull() {
-    ObjectNode overview = StatusPageData.of(status(new TreeMap<>()));
+    ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
     StatusPageData.addDetails(overview, List.of());
 

@@ -71,7 +71,7 @@ public final class LastContactTracker {
    * in a term may stem from an earlier term, so only a later increase counts as a commit in this
    * term.
    */
-  public void leaderCommitted(long leaderTerm, long index) {
+  public void recordOwnCommitAsLeader(long leaderTerm, long index) {
     recordCommit(leaderTerm, index, /* committedInTerm= */ false);
   }
 

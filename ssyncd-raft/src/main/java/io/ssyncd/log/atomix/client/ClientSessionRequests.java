@@ -74,8 +74,8 @@ public final class ClientSessionRequests {
             .build();
     return mapResponse(
         server.keepAlive.apply(request),
-        kept ->
-            Arrays.stream(kept.sessionIds()).anyMatch(id -> id == clientSessionId)
+        keepAliveResponse ->
+            Arrays.stream(keepAliveResponse.sessionIds()).anyMatch(id -> id == clientSessionId)
                 ? new ProposalResponse.Success(clientSessionId, NONE)
                 : new ProposalResponse.ClientSessionExpired(
                     "Raft client session " + clientSessionId + " has expired"));

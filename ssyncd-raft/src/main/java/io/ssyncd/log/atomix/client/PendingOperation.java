@@ -49,7 +49,7 @@ public final class PendingOperation {
    * Creates a read barrier. It may overtake queued proposals, because it only needs to follow
    * entries that were already acknowledged.
    */
-  public static PendingOperation barrier(Duration timeout) {
+  public static PendingOperation readBarrier(Duration timeout) {
     return new PendingOperation(StateMachineService.BARRIER, new byte[0], true, timeout);
   }
 

@@ -50,14 +50,14 @@ public final class ProposalPipeline {
   private long lastCompletedSequence;
   private boolean keepAliveNeeded;
   private boolean inFlight;
-  private Step stepInFlight = Step.OPEN;
+  private RequestType requestTypeInFlight = RequestType.OPEN;
   private long attemptId;
   private long sentAtNanos;
   private long lastKeepAliveNanos;
   private long retryAtNanos;
 
   /** The type of a Raft client request. */
-  private enum Step {
+  private enum RequestType {
     OPEN,
     KEEP_ALIVE,
     CLOSE,
@@ -68,7 +68,7 @@ public final class ProposalPipeline {
    * @param requests sends the Raft client requests
    * @param thread the proposal thread, which the caller shuts down
    * @param leaderKnown whether a leader is known; no request is sent otherwise
-   * @param maxWaiting the capacity of the queue
+   * @param queueCapacity the capacity of the queue
    * @param sessionTimeout the idle time after which the cluster expires the client session
    */
   public ProposalPipeline(
@@ -76,13 +76,13 @@ public final class ProposalPipeline {
       ScheduledExecutorService thread,
       BooleanSupplier leaderKnown,
       LogCounters counters,
-      int maxWaiting,
+      int queueCapacity,
       Duration sessionTimeout) {
     this.requests = requests;
     this.thread = thread;
     this.leaderKnown = leaderKnown;
     this.counters = counters;
-    this.queue = new ProposalQueue(maxWaiting);
+    this.queue = new ProposalQueue(queueCapacity);
     this.keepAliveNanos = sessionTimeout.toNanos() / 5;
   }
 
@@ -90,7 +90,10 @@ public final class ProposalPipeline {
   public void start() {
     var unused =
         thread.scheduleWithFixedDelay(
-            this::tick, TICK_INTERVAL.toMillis(), TICK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+            this::checkTimeoutsAndSendNext,
+            TICK_INTERVAL.toMillis(),
+            TICK_INTERVAL.toMillis(),
+            TimeUnit.MILLISECONDS);
   }
 
   /**
@@ -146,15 +149,15 @@ public final class ProposalPipeline {
     }
   }
 
-  private void tick() {
+  private void checkTimeoutsAndSendNext() {
     try {
       long now = System.nanoTime();
       queue
           .removeOverdue(now)
           .forEach(
-              late ->
+              overdue ->
                   failWithTimeout(
-                      late,
+                      overdue,
                       "the request timed out in the queue, because a quorum has not confirmed the"
                           + " earlier requests"));
       PendingOperation operation = current;
@@ -180,7 +183,7 @@ public final class ProposalPipeline {
     if (inFlight) {
       inFlight = false;
       attemptId++;
-      if (stepInFlight == Step.COMMAND && current != null) {
+      if (requestTypeInFlight == RequestType.COMMAND && current != null) {
         current.mayBeAppended = true;
       }
     }
@@ -196,11 +199,12 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      trackRequest(Step.CLOSE, requests.closeSession(clientSessionToClose));
+      trackRequest(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      trackRequest(Step.OPEN, requests.openSession());
+      trackRequest(RequestType.OPEN, requests.openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
-      trackRequest(Step.KEEP_ALIVE, requests.keepAlive(clientSessionId, lastCompletedSequence));
+      trackRequest(
+          RequestType.KEEP_ALIVE, requests.keepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
     }
@@ -216,7 +220,7 @@ public final class ProposalPipeline {
         counters.retried.increment();
       }
       trackRequest(
-          Step.COMMAND,
+          RequestType.COMMAND,
           requests.sendCommand(
               clientSessionId,
               lastCompletedSequence + 1,
@@ -225,10 +229,10 @@ public final class ProposalPipeline {
     }
   }
 
-  private void trackRequest(Step step, CompletableFuture<ProposalResponse> response) {
+  private void trackRequest(RequestType requestType, CompletableFuture<ProposalResponse> response) {
     long sentAttemptId = ++attemptId;
     inFlight = true;
-    stepInFlight = step;
+    requestTypeInFlight = requestType;
     sentAtNanos = System.nanoTime();
     var unused =
         response.whenComplete(
@@ -237,36 +241,38 @@ public final class ProposalPipeline {
                   received != null
                       ? received
                       : ProposalResponse.Retryable.outcomeUnknown(String.valueOf(error));
-              execute(() -> onResponse(sentAttemptId, step, outcome));
+              execute(() -> onResponse(sentAttemptId, requestType, outcome));
             });
   }
 
-  private void onResponse(long sentAttemptId, Step step, ProposalResponse response) {
+  private void onResponse(long sentAttemptId, RequestType requestType, ProposalResponse response) {
     if (sentAttemptId != attemptId) {
       return;
     }
     inFlight = false;
     if (response instanceof ProposalResponse.Success ok) {
-      onSuccess(step, ok);
-    } else if (response instanceof ProposalResponse.Retryable later) {
+      onSuccess(requestType, ok);
+    } else if (response instanceof ProposalResponse.Retryable retryable) {
       log.debug(
-          "The Raft client request {} was deferred and will be retried: {}", step, later.reason());
+          "The Raft client request {} was deferred and will be retried: {}",
+          requestType,
+          retryable.reason());
       keepAliveNeeded = true;
       retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
-      if (step == Step.COMMAND && later.mayBeAppended() && current != null) {
+      if (requestType == RequestType.COMMAND && retryable.mayBeAppended() && current != null) {
         current.mayBeAppended = true;
       }
-    } else if (response instanceof ProposalResponse.ClientSessionExpired gone) {
-      onClientSessionExpired(step, gone);
-    } else if (response instanceof ProposalResponse.Failure broken) {
-      onFailure(step, broken);
+    } else if (response instanceof ProposalResponse.ClientSessionExpired expired) {
+      onClientSessionExpired(requestType, expired);
+    } else if (response instanceof ProposalResponse.Failure failure) {
+      onFailure(requestType, failure);
     }
     sendNextRequest();
   }
 
-  private void onSuccess(Step step, ProposalResponse.Success ok) {
+  private void onSuccess(RequestType requestType, ProposalResponse.Success ok) {
     retryAtNanos = 0;
-    switch (step) {
+    switch (requestType) {
       case OPEN -> {
         clientSessionId = ok.index();
         lastCompletedSequence = 0;
@@ -291,12 +297,13 @@ public final class ProposalPipeline {
     }
   }
 
-  private void onClientSessionExpired(Step step, ProposalResponse.ClientSessionExpired gone) {
+  private void onClientSessionExpired(
+      RequestType requestType, ProposalResponse.ClientSessionExpired expired) {
     log.debug(
         "The Raft client request {} failed because its client session was closed: {}",
-        step,
-        gone.reason());
-    if (step == Step.CLOSE) {
+        requestType,
+        expired.reason());
+    if (requestType == RequestType.CLOSE) {
       clientSessionToClose = 0;
       return;
     }
@@ -306,15 +313,15 @@ public final class ProposalPipeline {
       // An earlier attempt may have been applied before the client session expired. A retry in a
       // new session could apply the command twice.
       current = null;
-      fail(operation, "the Raft client session was closed (" + gone.reason() + ")");
+      fail(operation, "the Raft client session was closed (" + expired.reason() + ")");
     }
   }
 
-  private void onFailure(Step step, ProposalResponse.Failure broken) {
-    log.warn("The Raft client request {} failed: {}", step, broken.reason());
+  private void onFailure(RequestType requestType, ProposalResponse.Failure failure) {
+    log.warn("The Raft client request {} failed: {}", requestType, failure.reason());
     retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
-    if (step == Step.COMMAND && current != null) {
-      failCurrentOperation(current, broken.reason());
+    if (requestType == RequestType.COMMAND && current != null) {
+      failCurrentOperation(current, failure.reason());
     } else if (clientSessionId != 0) {
       clientSessionToClose = clientSessionId;
       clientSessionId = 0;

@@ -83,7 +83,7 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void reserveElements(long elements) {
+  private void deductFromLengthBudget(long elements) {
     remainingBudget = Math.min(remainingBudget, limit - position);
     if (elements < 0 || elements > remainingBudget) {
       throw new KryoException(
@@ -101,7 +101,7 @@ final class BoundedKryoInput extends Input {
     int start = position;
     int length = fourByteLength ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
-    reserveElements(length == 0 ? 0 : length - 1L);
+    deductFromLengthBudget(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
@@ -112,7 +112,7 @@ final class BoundedKryoInput extends Input {
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
       // Kryo encodes a string's length as the character count plus one, hence the subtraction.
-      reserveElements(((long) readVarInt(true) << 6) - 1);
+      deductFromLengthBudget(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();

@@ -40,13 +40,16 @@ public final class CompactedSegments {
    */
   public void renameSegmentsBefore(long index) throws IOException {
     List<Path> renamed = new ArrayList<>();
-    Path before = null;
+    Path previousSegment = null;
     // Rename the oldest segment first, so that the remaining segments never have a gap.
     for (Path file : SegmentFiles.list(directory, prefix).values()) {
-      if (before != null && firstIndex(file) <= index) {
-        renamed.add(Files.move(before, before.resolveSibling(before.getFileName() + SUFFIX)));
+      if (previousSegment != null && firstIndex(file) <= index) {
+        renamed.add(
+            Files.move(
+                previousSegment,
+                previousSegment.resolveSibling(previousSegment.getFileName() + SUFFIX)));
       }
-      before = file;
+      previousSegment = file;
     }
     if (!renamed.isEmpty()) {
       // Make the renames durable before erasing entries, so that a power failure cannot bring an

@@ -21,7 +21,7 @@ public record FreeSpace(Path directory, long minFreeBytes) {
     /** The free space is below twice the minimum, which raises a warning. */
     LOW,
     /** The free space is below the minimum, so the member must stop. */
-    GONE
+    BELOW_MINIMUM
   }
 
   /**
@@ -44,7 +44,7 @@ public record FreeSpace(Path directory, long minFreeBytes) {
 
   private State classify(long bytes) {
     if (bytes < minFreeBytes) {
-      return State.GONE;
+      return State.BELOW_MINIMUM;
     }
     return bytes / 2 < minFreeBytes ? State.LOW : State.ENOUGH;
   }

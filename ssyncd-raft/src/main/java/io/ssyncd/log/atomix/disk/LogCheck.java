@@ -58,7 +58,7 @@ public final class LogCheck {
                 RejoinInstructions.forDirectory(directory)));
       }
       if (scan.lastIndex() > 0 || ledgers.highestTerm() > 0) {
-        MetaFile.check(directory.resolve(prefix + ".meta"), ledgers.highestTerm());
+        MetaFile.validate(directory.resolve(prefix + ".meta"), ledgers.highestTerm());
       }
       if (scan.damage() != null) {
         log.warn(
@@ -67,11 +67,11 @@ public final class LogCheck {
             directory,
             scan.lastIndex(),
             scan.damage());
-        delete(scan.segmentsAfterDamage());
+        deleteAndSyncDirectory(scan.segmentsAfterDamage());
       }
       // Delete the segments left by an interrupted compaction. Atomix would otherwise treat the
       // valid segments after the gap as corrupt.
-      delete(scan.obsoleteSegments());
+      deleteAndSyncDirectory(scan.obsoleteSegments());
       return scan.lastIndex();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the Raft log in " + directory + ": " + e, e);
@@ -102,7 +102,7 @@ public final class LogCheck {
     acks.lowerIndex(scan.lastIndex());
   }
 
-  private void delete(List<Path> files) throws IOException {
+  private void deleteAndSyncDirectory(List<Path> files) throws IOException {
     for (Path file : files) {
       Files.delete(file);
     }

@@ -32,7 +32,7 @@ final class MetaFile {
    * @param minTerm the highest term in which this member voted or acknowledged an entry
    * @throws LogRefusedException if the file is corrupt
    */
-  static void check(Path file, long minTerm) throws LogRefusedException {
+  static void validate(Path file, long minTerm) throws LogRefusedException {
     try {
       if (Files.notExists(file)) {
         log.warn(

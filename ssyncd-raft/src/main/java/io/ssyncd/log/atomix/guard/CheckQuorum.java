@@ -44,9 +44,9 @@ public final class CheckQuorum {
     this.contactTimer = new ContactTimer(stepDownTimeout, timeout, now);
   }
 
-  public void tick(long now) {
+  public void stepDownIfQuorumLost(long now) {
     boolean isLeader = context.getRole() == RaftServer.Role.LEADER;
-    if (contactTimer.checkExpired(!isLeader || majorityResponds.getAsBoolean(), now)) {
+    if (contactTimer.updateAndCheckExpired(!isLeader || majorityResponds.getAsBoolean(), now)) {
       log.info(
           "This leader has had no response from a quorum for {} ms and is stepping down.",
           stepDownTimeout.toMillis());

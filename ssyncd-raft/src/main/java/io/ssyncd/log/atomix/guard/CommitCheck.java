@@ -24,13 +24,13 @@ public final class CommitCheck {
     this.appends = appends;
   }
 
-  public void tick() {
+  public void advanceCommitIndex() {
     if (context.getRole() != RaftServer.Role.LEADER) {
       return;
     }
     if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
       appends.commitReplicatedEntries();
     }
-    lastContact.leaderCommitted(context.getTerm(), context.getCommitIndex());
+    lastContact.recordOwnCommitAsLeader(context.getTerm(), context.getCommitIndex());
   }
 }

@@ -62,12 +62,13 @@ public final class ConfigurationTracker {
    * Returns the Raft configuration for a new cluster, in which all configured members are voters.
    */
   public Configuration initialConfiguration() {
-    Instant now = Instant.now();
+    Instant current = Instant.now();
     Set<RaftMember> members =
         config.members().keySet().stream()
-            .map(name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, now))
+            .map(
+                name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, current))
             .collect(Collectors.toSet());
-    return new Configuration(0, 0, now.toEpochMilli(), members);
+    return new Configuration(0, 0, current.toEpochMilli(), members);
   }
 
   public void adopt(Configuration configuration) {
@@ -80,14 +81,16 @@ public final class ConfigurationTracker {
    * the leader's log lacks the newer change. Atomix would ignore the older configuration.
    */
   void rollBackTo(ConfigureRequest request) {
-    Configuration now = context.getCluster().getConfiguration();
-    if (now == null || request.term() != context.getTerm() || request.index() >= now.index()) {
+    Configuration current = context.getCluster().getConfiguration();
+    if (current == null
+        || request.term() != context.getTerm()
+        || request.index() >= current.index()) {
       return;
     }
     log.info(
         "Discarding the membership change in log entry {}, because the leader does not have it."
             + " Returning to the member list of log entry {}.",
-        now.index(),
+        current.index(),
         request.index());
     try {
       configurationField.set(context.getCluster(), null);
@@ -115,11 +118,11 @@ public final class ConfigurationTracker {
 
   /** Writes the current Raft configuration to disk, unless it is already stored. */
   void persist() {
-    Configuration now = context.getCluster().getConfiguration();
-    if (now == null || now.index() == persistedIndex) {
+    Configuration current = context.getCluster().getConfiguration();
+    if (current == null || current.index() == persistedIndex) {
       return;
     }
-    context.getMetaStore().storeConfiguration(now);
+    context.getMetaStore().storeConfiguration(current);
     if (config.durability() == Durability.FSYNC) {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(true);
@@ -127,7 +130,7 @@ public final class ConfigurationTracker {
         throw new UncheckedIOException("cannot sync " + file + " to disk", e);
       }
     }
-    persistedIndex = now.index();
+    persistedIndex = current.index();
   }
 
   /**

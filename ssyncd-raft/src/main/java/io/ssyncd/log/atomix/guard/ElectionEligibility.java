@@ -163,7 +163,7 @@ public final class ElectionEligibility {
    * Without this, an Atomix leader that receives a configure or snapshot request adopts the newer
    * term but remains a second leader.
    */
-  CompletableFuture<Boolean> acceptLeaderTerm(long term) {
+  CompletableFuture<Boolean> checkLeaderTermAndStepDown(long term) {
     return callOnRaftThread(
         () -> {
           if (term < context.getTerm()) {
@@ -178,7 +178,7 @@ public final class ElectionEligibility {
         });
   }
 
-  CompletableFuture<ConfigureResponse> afterConfigureRequest(
+  CompletableFuture<ConfigureResponse> reconcileAndPersistConfiguration(
       ConfigureRequest request, ConfigureResponse response) {
     return callOnRaftThread(
         () -> {

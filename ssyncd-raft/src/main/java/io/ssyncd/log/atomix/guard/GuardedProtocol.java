@@ -83,7 +83,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    * Sets the object that decides whether this member may vote or stand for election. Raft requests
    * that need such a check fail until this method is called.
    */
-  public void attach(ElectionEligibility serverEligibility) {
+  public void setEligibility(ElectionEligibility serverEligibility) {
     eligibility = serverEligibility;
   }
 
@@ -153,11 +153,11 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   }
 
   private ElectionEligibility requireEligibility() {
-    ElectionEligibility now = eligibility;
-    if (now == null) {
+    ElectionEligibility currentEligibility = eligibility;
+    if (currentEligibility == null) {
       throw new IllegalStateException("the Raft server is not running");
     }
-    return now;
+    return currentEligibility;
   }
 
   @Override
@@ -206,8 +206,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     return request -> {
       // The eligibility is null during startup, because the port accepts requests before the Raft
       // log is open.
-      ElectionEligibility now = eligibility;
-      return now != null && now.hasJoined()
+      ElectionEligibility currentEligibility = eligibility;
+      return currentEligibility != null && currentEligibility.hasJoined()
           ? handler.apply(request)
           : CompletableFuture.failedFuture(
               new IllegalStateException("this member has not joined its cluster yet"));
@@ -221,16 +221,17 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
         rejectUntilJoined(
             request ->
                 requireEligibility()
-                    .acceptLeaderTerm(request.term())
+                    .checkLeaderTermAndStepDown(request.term())
                     .thenCompose(
-                        follows ->
-                            follows
+                        termAccepted ->
+                            termAccepted
                                 ? handler
                                     .apply(request)
                                     .thenCompose(
                                         raftResponse ->
                                             requireEligibility()
-                                                .afterConfigureRequest(request, raftResponse))
+                                                .reconcileAndPersistConfiguration(
+                                                    request, raftResponse))
                                 : failBlockedRequest())));
   }
 
@@ -304,8 +305,10 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
         rejectUntilJoined(
             request ->
                 requireEligibility()
-                    .acceptLeaderTerm(request.term())
-                    .thenCompose(follows -> follows ? handler.apply(request) : failBlockedRequest())
+                    .checkLeaderTermAndStepDown(request.term())
+                    .thenCompose(
+                        termAccepted ->
+                            termAccepted ? handler.apply(request) : failBlockedRequest())
                     .whenComplete(
                         (raftResponse, error) -> {
                           if (error == null && isOk(raftResponse)) {

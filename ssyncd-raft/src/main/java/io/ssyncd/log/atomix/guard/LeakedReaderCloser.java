@@ -21,13 +21,13 @@ public final class LeakedReaderCloser {
     this.context = context;
   }
 
-  public void tick() {
+  public void closeReplacedReaders() {
     List<RaftMemberContext> members = context.getCluster().getRemoteMemberStates();
     for (RaftMemberContext member : members) {
-      RaftLogReader now = member.getLogReader();
-      RaftLogReader before = inUse.put(member, now);
-      if (before != null && before != now) {
-        before.close();
+      RaftLogReader currentReader = member.getLogReader();
+      RaftLogReader previousReader = inUse.put(member, currentReader);
+      if (previousReader != null && previousReader != currentReader) {
+        previousReader.close();
       }
     }
     // Leave the readers of removed members open, because a pending response may still use them.

@@ -56,14 +56,14 @@ public final class LivenessWatchdog {
             timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
   }
 
-  public void tick() {
+  public void recoverFromStalls() {
     RaftServer.Role role = context.getRole();
     if (role == RaftServer.Role.LEADER) {
       resetBackoffOfReachableMembers();
     }
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
-    if (contactTimer.checkExpired(hasContactOrIsNotFollower, now)
+    if (contactTimer.updateAndCheckExpired(hasContactOrIsNotFollower, now)
         && isElectionBlockedByAtomix()
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);

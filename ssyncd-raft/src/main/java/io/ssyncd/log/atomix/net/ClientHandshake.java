@@ -52,7 +52,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     void onConnectionLost(Channel channel, String reason);
   }
 
-  private final HandshakeRequest hello;
+  private final HandshakeRequest handshakeRequest;
   private final @Nullable Tls tls;
   private final KeyExchange.@Nullable ClientSide exchange;
   private final NetCounters counters;
@@ -62,14 +62,14 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private String closeReason = "the peer closed the connection before the handshake";
 
   ClientHandshake(
-      HandshakeRequest hello,
+      HandshakeRequest handshakeRequest,
       PeerAuthentication authentication,
       NetCounters counters,
       Listener end) {
     SharedKey key = authentication.key();
-    this.hello = hello;
+    this.handshakeRequest = handshakeRequest;
     this.tls = authentication.tls();
-    this.exchange = key == null ? null : new KeyExchange.ClientSide(key, hello);
+    this.exchange = key == null ? null : new KeyExchange.ClientSide(key, handshakeRequest);
     this.counters = counters;
     this.end = end;
   }
@@ -115,7 +115,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     var unused =
         context.writeAndFlush(
             exchange == null
-                ? hello.encode(context.alloc())
+                ? handshakeRequest.encode(context.alloc())
                 : exchange.encodeHello(context.alloc()));
   }
 
@@ -132,12 +132,15 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     context.fireUserEventTriggered(event);
   }
 
-  private void verifyPeerName(ChannelHandlerContext context, Tls secured) {
+  private void verifyPeerName(ChannelHandlerContext context, Tls tlsContext) {
     try {
-      String member = secured.peerName(context.channel()).member();
-      if (!member.equals(hello.to())) {
+      String member = tlsContext.peerName(context.channel()).member();
+      if (!member.equals(handshakeRequest.to())) {
         throw new CertificateException(
-            "the peer presented the certificate of " + member + " instead of " + hello.to());
+            "the peer presented the certificate of "
+                + member
+                + " instead of "
+                + handshakeRequest.to());
       }
       sendHandshake(context);
     } catch (CertificateException e) {
@@ -178,8 +181,8 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       }
       return;
     }
-    HandshakeResponse welcome = HandshakeResponse.decode(in);
-    if (welcome.isAccepted() && exchange != null && !exchange.isPeerAuthenticated()) {
+    HandshakeResponse handshakeResponse = HandshakeResponse.decode(in);
+    if (handshakeResponse.isAccepted() && exchange != null && !exchange.isPeerAuthenticated()) {
       counters.wrongKeys.increment();
       closeAfterFailure(
           context,
@@ -187,15 +190,17 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
               + PeerAuthentication.KEY_FILE_SETTING);
       return;
     }
-    if (!welcome.isAccepted()) {
+    if (!handshakeResponse.isAccepted()) {
       // Trust the reason for a rejection only if the peer is authenticated. A forged claim that
       // this cluster no longer exists would make ssyncd advise the operator to empty the data
       // directory. A real member authenticates before it rejects, unless the keys differ or the
       // address is not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
-          welcome.isNotAMember() ? ADDRESS_NOT_ALLOWED : HandshakeResponse.refused(welcome.text());
-      closeAfterRejection(context, authenticated ? welcome : untrustedResponse);
+          handshakeResponse.isNotAMember()
+              ? ADDRESS_NOT_ALLOWED
+              : HandshakeResponse.refused(handshakeResponse.text());
+      closeAfterRejection(context, authenticated ? handshakeResponse : untrustedResponse);
       return;
     }
     done = true;

@@ -33,7 +33,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private static final long HANDSHAKE_TIMEOUT_MILLIS = 3000;
 
   private final TransportIdentity identity;
-  private final MemberAddressBook directory;
+  private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
   private final Map<String, TransportRequestHandler> handlers;
   private final PartitionFilter partitionFilter;
@@ -49,7 +49,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   InboundConnection(
       TransportIdentity identity,
-      MemberAddressBook directory,
+      MemberAddressBook addressBook,
       PeerAddressAllowlist allowlist,
       Map<String, TransportRequestHandler> handlers,
       PartitionFilter partitionFilter,
@@ -59,7 +59,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       Supplier<@Nullable JoinService> joinService,
       PeerAuthentication authentication) {
     this.identity = identity;
-    this.directory = directory;
+    this.addressBook = addressBook;
     this.allowlist = allowlist;
     this.handlers = handlers;
     this.partitionFilter = partitionFilter;
@@ -81,7 +81,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         .addLast(
             "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2));
     if (key != null) {
-      channel.pipeline().addLast("key", new SharedKeyAuthHandler(key, counters, this::refuse));
+      channel
+          .pipeline()
+          .addLast("key", new SharedKeyAuthHandler(key, counters, this::sendRejectionAndClose));
     }
     channel.pipeline().addLast("requests", this);
   }
@@ -108,7 +110,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                     closeAfterTlsFailure(
                         context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
                   } else if (peerName == null) {
-                    drop(
+                    logAndClose(
                         context,
                         "the peer sent no handshake within " + HANDSHAKE_TIMEOUT_MILLIS + " ms");
                   }
@@ -135,12 +137,12 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     context.fireUserEventTriggered(event);
   }
 
-  private void readPeerCertificate(ChannelHandlerContext context, Tls secured) {
+  private void readPeerCertificate(ChannelHandlerContext context, Tls tlsContext) {
     try {
-      certifiedName = secured.peerName(context.channel());
+      certifiedName = tlsContext.peerName(context.channel());
     } catch (CertificateException e) {
       counters.wrongNames.increment();
-      refuse(context, HandshakeResponse.refused(String.valueOf(e.getMessage())));
+      sendRejectionAndClose(context, HandshakeResponse.refused(String.valueOf(e.getMessage())));
     }
   }
 
@@ -159,7 +161,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     }
     if (peer == null && KeyExchange.isKeyExchangeMessage(in)) {
       counters.wrongKeys.increment();
-      refuse(
+      sendRejectionAndClose(
           context,
           HandshakeResponse.refused(
               "the host that opened the connection has a shared key, but the member that received"
@@ -191,7 +193,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     HandshakeResponse refusal = findRejection(context.channel(), hello);
     if (refusal != null) {
       counters.rejectedHandshakes.increment();
-      refuse(context, refusal);
+      sendRejectionAndClose(context, refusal);
       return;
     }
     Channel older = connectionLimiter.onHandshakeCompleted(context.channel(), hello.from());
@@ -213,7 +215,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         4);
   }
 
-  private void refuse(ChannelHandlerContext context, HandshakeResponse reason) {
+  private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse reason) {
     refused = true;
     rejectedPeerLog.warn(context.channel(), reason.text());
     var unused =
@@ -250,7 +252,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       return HandshakeResponse.refused(
           "the member at this address is " + identity.self() + ", not " + hello.to());
     }
-    if (!directory.contains(hello.from())) {
+    if (!addressBook.contains(hello.from())) {
       return HandshakeResponse.notAMember(notAMemberMessage(hello.from()));
     }
     if (hello.from().equals(identity.self())) {
@@ -278,26 +280,26 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     if (!partitionFilter.allowsMessage(peer, identity.self())) {
       return;
     }
-    if (!directory.contains(peer)) {
+    if (!addressBook.contains(peer)) {
       // The peer was removed while it was connected. It receives the reason when it reconnects.
-      drop(context, peer + " is no longer a member of this cluster");
+      logAndClose(context, peer + " is no longer a member of this cluster");
       return;
     }
     long delay = partitionFilter.delayMillis(peer, identity.self());
     if (delay == 0) {
-      handle(context, peer, frame);
+      dispatchRequest(context, peer, frame);
     } else {
       var unused =
           context
               .executor()
-              .schedule(() -> handle(context, peer, frame), delay, TimeUnit.MILLISECONDS);
+              .schedule(() -> dispatchRequest(context, peer, frame), delay, TimeUnit.MILLISECONDS);
     }
   }
 
-  private void handle(ChannelHandlerContext context, String peer, TransportFrame frame) {
+  private void dispatchRequest(ChannelHandlerContext context, String peer, TransportFrame frame) {
     TransportRequestHandler handler = handlers.get(frame.subject());
     if (handler == null) {
-      reply(context.channel(), peer, TransportFrame.noHandler(frame.id()));
+      reply(context.channel(), peer, TransportFrame.noHandlerResponse(frame.id()));
       return;
     }
     CompletableFuture<byte[]> response;
@@ -317,14 +319,14 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                     peer,
                     error == null
                         ? TransportFrame.response(frame.id(), bytes)
-                        : TransportFrame.failed(frame.id(), describe(error))));
+                        : TransportFrame.errorResponse(frame.id(), describeError(error))));
   }
 
   /**
    * Returns the error text to send to the requesting member. Exception class names are omitted
    * where possible, because operators read the text.
    */
-  private static String describe(Throwable error) {
+  private static String describeError(Throwable error) {
     Throwable cause =
         error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
@@ -338,7 +340,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       reply(
           channel,
           to,
-          TransportFrame.failed(
+          TransportFrame.errorResponse(
               frame.id(), "the response is too large (" + frame.size() + " bytes)"));
       return;
     }
@@ -350,9 +352,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     var unused = channel.writeAndFlush(frame.encode(channel.alloc()));
   }
 
-  private void drop(ChannelHandlerContext context, String reason) {
+  private void logAndClose(ChannelHandlerContext context, String reason) {
     rejectedPeerLog.warn(context.channel(), reason);
-    (peerName == null || !directory.contains(peerName)
+    (peerName == null || !addressBook.contains(peerName)
             ? counters.rejectedHandshakes
             : counters.badFrames)
         .increment();
@@ -372,7 +374,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       log.debug("An I/O error closed the connection from {}.", peerName, cause);
       Channels.close(context);
     } else {
-      drop(context, String.valueOf(cause.getMessage()));
+      logAndClose(context, String.valueOf(cause.getMessage()));
     }
   }
 }

@@ -60,10 +60,13 @@ final class InboundConnectionLimiter {
       Map<String, Long> byAddress =
           stage.stream()
               .collect(
-                  Collectors.groupingBy(InboundConnectionLimiter::address, Collectors.counting()));
+                  Collectors.groupingBy(
+                      InboundConnectionLimiter::remoteAddressText, Collectors.counting()));
       Long highestCount = Collections.max(byAddress.values());
       List<Channel> oldestFirst =
-          stage.stream().filter(one -> highestCount.equals(byAddress.get(address(one)))).toList();
+          stage.stream()
+              .filter(one -> highestCount.equals(byAddress.get(remoteAddressText(one))))
+              .toList();
       // A real member sends data immediately, so evict the oldest silent connection. Handshake
       // times vary by host, so evict a random connection at that stage.
       int victimIndex =
@@ -75,7 +78,7 @@ final class InboundConnectionLimiter {
     return evicted;
   }
 
-  private static String address(Channel channel) {
+  private static String remoteAddressText(Channel channel) {
     return String.valueOf(Channels.remoteAddress(channel));
   }
 

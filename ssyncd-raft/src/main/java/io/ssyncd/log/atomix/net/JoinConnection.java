@@ -79,9 +79,9 @@ public final class JoinConnection {
       }
       response = readHandshakeMessage(in);
     }
-    HandshakeResponse welcome = HandshakeResponse.decode(response);
-    if (!welcome.isAccepted()) {
-      throw new IOException("the peer refused the connection: " + welcome.text());
+    HandshakeResponse handshakeResponse = HandshakeResponse.decode(response);
+    if (!handshakeResponse.isAccepted()) {
+      throw new IOException("the peer refused the connection: " + handshakeResponse.text());
     }
     if (exchange != null && !exchange.isPeerAuthenticated()) {
       throw new IOException("the peer did not prove that it has the shared key; check --key-file");

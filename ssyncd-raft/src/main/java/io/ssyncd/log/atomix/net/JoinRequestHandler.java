@@ -41,7 +41,8 @@ final class JoinRequestHandler extends SimpleChannelInboundHandler<ByteBuf> {
                   TransportFrame response =
                       error == null
                           ? TransportFrame.response(frame.id(), bytes)
-                          : TransportFrame.failed(frame.id(), String.valueOf(error.getMessage()));
+                          : TransportFrame.errorResponse(
+                              frame.id(), String.valueOf(error.getMessage()));
                   var unusedEnd =
                       context
                           .writeAndFlush(response.encode(context.alloc()))

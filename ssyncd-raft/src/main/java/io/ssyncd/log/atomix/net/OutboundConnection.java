@@ -53,8 +53,8 @@ final class OutboundConnection {
   private static final int MAX_DISTINCT_WARNINGS = 8;
 
   private final TransportIdentity identity;
-  private final MemberAddressBook directory;
-  private final MembershipRejections refusals;
+  private final MemberAddressBook addressBook;
+  private final MembershipRejections rejections;
   private final String peerName;
   private final Bootstrap bootstrap;
   private final Executor resolver;
@@ -72,7 +72,7 @@ final class OutboundConnection {
   private boolean closed;
   private long lastAttemptNanos = System.nanoTime() - RECONNECT_DELAY_NANOS;
   private String lastFailure = "no connection has been made yet";
-  private final Set<String> warned = new HashSet<>();
+  private final Set<String> loggedFailureReasons = new HashSet<>();
   private @Nullable Channel drainingChannel;
   private long channelTlsGeneration;
   private long attemptTlsGeneration;
@@ -80,8 +80,8 @@ final class OutboundConnection {
 
   OutboundConnection(
       TransportIdentity identity,
-      MemberAddressBook directory,
-      MembershipRejections refusals,
+      MemberAddressBook addressBook,
+      MembershipRejections rejections,
       String peerName,
       Bootstrap bootstrap,
       Executor resolver,
@@ -89,8 +89,8 @@ final class OutboundConnection {
       NetCounters counters,
       PeerAuthentication authentication) {
     this.identity = identity;
-    this.directory = directory;
-    this.refusals = refusals;
+    this.addressBook = addressBook;
+    this.rejections = rejections;
     this.peerName = peerName;
     this.bootstrap = bootstrap.clone();
     this.resolver = resolver;
@@ -173,7 +173,7 @@ final class OutboundConnection {
    * lookup may block for seconds.
    */
   private void resolveAndConnect() {
-    TransportIdentity.Endpoint endpoint = directory.addressOf(peerName);
+    TransportIdentity.Endpoint endpoint = addressBook.addressOf(peerName);
     if (endpoint == null) {
       failPendingRequests(peerName + " is no longer a member");
       return;
@@ -196,7 +196,7 @@ final class OutboundConnection {
                     if (!done.isSuccess()) {
                       // Forget any earlier handshake rejection from this peer. The peer is now
                       // unreachable, so the rejection may be out of date.
-                      refusals.clearRejection(peerName);
+                      rejections.clearRejection(peerName);
                       failPendingRequests(
                           loopbackToRemote
                               ? "this member uses a loopback address, from which it cannot reach "
@@ -255,19 +255,19 @@ final class OutboundConnection {
         request -> new ConnectException("no connection to " + peerName + ": " + reason));
   }
 
-  private void welcomed(Channel newChannel) {
+  private void activateChannel(Channel newChannel) {
     boolean drop;
-    Channel before = null;
+    Channel previousChannel = null;
     synchronized (lock) {
       drop = closed;
       connecting = false;
       if (!drop) {
-        before = ready ? channel : null;
-        drainingChannel = before;
+        previousChannel = ready ? channel : null;
+        drainingChannel = previousChannel;
         channelTlsGeneration = attemptTlsGeneration;
         channel = newChannel;
         ready = true;
-        warned.clear();
+        loggedFailureReasons.clear();
         lastContactNanos = System.nanoTime();
       }
     }
@@ -275,21 +275,21 @@ final class OutboundConnection {
       Channels.close(newChannel);
       return;
     }
-    if (before != null) {
-      closeAfterDrain(before);
+    if (previousChannel != null) {
+      closeAfterDrain(previousChannel);
     }
     counters.connects.increment();
-    refusals.clearRejection(peerName);
+    rejections.clearRejection(peerName);
     log.debug("{} is connected to {}.", identity.self(), peerName);
     pending.all().forEach(request -> write(newChannel, request));
   }
 
   /** Closes a replaced connection after a delay, so that outstanding responses can still arrive. */
-  private static void closeAfterDrain(Channel before) {
+  private static void closeAfterDrain(Channel previousChannel) {
     var unused =
-        before
+        previousChannel
             .eventLoop()
-            .schedule(() -> Channels.close(before), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
+            .schedule(() -> Channels.close(previousChannel), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   private void write(Channel open, PendingRequest request) {
@@ -348,12 +348,12 @@ final class OutboundConnection {
   }
 
   /** Closes the connection if the peer's certificate would no longer be accepted. */
-  void revalidatePeerCertificate(Tls secured) {
+  void revalidatePeerCertificate(Tls tlsContext) {
     Channel open;
     synchronized (lock) {
       open = ready ? channel : null;
     }
-    String certificateProblem = open == null ? null : secured.findCertificateProblem(open);
+    String certificateProblem = open == null ? null : tlsContext.findCertificateProblem(open);
     if (open != null && certificateProblem != null) {
       counters.outdatedCertificates.increment();
       log.warn(
@@ -377,7 +377,7 @@ final class OutboundConnection {
     failPendingRequests("closed");
   }
 
-  private void lost(Channel closedChannel, String reason) {
+  private void onChannelClosed(Channel closedChannel, String reason) {
     synchronized (lock) {
       if (closedChannel.equals(drainingChannel)) {
         drainingChannel = null;
@@ -438,17 +438,18 @@ final class OutboundConnection {
                   0,
                   4))
           .addLast("answers", new ResponseHandler());
-      OutboundConnection.this.welcomed(newChannel);
+      OutboundConnection.this.activateChannel(newChannel);
     }
 
     @Override
     public void onFailed(String reason) {
       boolean first;
       synchronized (lock) {
-        first = warned.size() < MAX_DISTINCT_WARNINGS && warned.add(reason);
+        first =
+            loggedFailureReasons.size() < MAX_DISTINCT_WARNINGS && loggedFailureReasons.add(reason);
       }
       if (first) {
-        TransportIdentity.Endpoint endpoint = directory.addressOf(peerName);
+        TransportIdentity.Endpoint endpoint = addressBook.addressOf(peerName);
         log.warn(
             "{} cannot connect to {} at {}: {}.",
             identity.self(),
@@ -461,14 +462,14 @@ final class OutboundConnection {
     @Override
     public void onRejectedByPeer(HandshakeResponse response) {
       if (response.isNotAMember() || response.isClusterDissolved()) {
-        refusals.recordRejection(peerName, response);
+        rejections.recordRejection(peerName, response);
       }
       onFailed("the peer refused the connection: " + response.text());
     }
 
     @Override
     public void onConnectionLost(Channel closedChannel, String reason) {
-      OutboundConnection.this.lost(closedChannel, reason);
+      OutboundConnection.this.onChannelClosed(closedChannel, reason);
     }
   }
 
@@ -488,7 +489,7 @@ final class OutboundConnection {
 
     @Override
     public void channelInactive(ChannelHandlerContext context) {
-      lost(context.channel(), "the connection was closed");
+      onChannelClosed(context.channel(), "the connection was closed");
     }
 
     @Override

@@ -31,7 +31,7 @@ final class PeerAddressAllowlist {
 
   private final String self;
   private final List<AddressRange> ranges;
-  private final MemberAddressBook directory;
+  private final MemberAddressBook addressBook;
   private final Executor resolver;
   private final AtomicLong lastLookupNanos =
       new AtomicLong(System.nanoTime() - MIN_LOOKUP_INTERVAL_NANOS);
@@ -40,10 +40,10 @@ final class PeerAddressAllowlist {
   private volatile Map<String, Set<InetAddress>> resolvedHosts = Map.of();
 
   PeerAddressAllowlist(
-      String self, List<AddressRange> ranges, MemberAddressBook directory, Executor resolver) {
+      String self, List<AddressRange> ranges, MemberAddressBook addressBook, Executor resolver) {
     this.self = self;
     this.ranges = List.copyOf(ranges);
-    this.directory = directory;
+    this.addressBook = addressBook;
     this.resolver = resolver;
   }
 
@@ -79,29 +79,29 @@ final class PeerAddressAllowlist {
    * host names keep their previous addresses until the DNS lookup completes.
    */
   void refreshAddresses() {
-    resolvedHosts = resolveHosts(Resolve.NUMERIC_ONLY);
+    resolvedHosts = resolveHosts(LookupMode.NUMERIC_ONLY);
     try {
-      resolver.execute(() -> resolvedHosts = resolveHosts(Resolve.ALL));
+      resolver.execute(() -> resolvedHosts = resolveHosts(LookupMode.ALL));
     } catch (RejectedExecutionException e) {
       log.debug("Skipping the DNS lookup of members because the transport has stopped.", e);
     }
   }
 
-  private Map<String, Set<InetAddress>> resolveHosts(Resolve resolve) {
+  private Map<String, Set<InetAddress>> resolveHosts(LookupMode resolve) {
     Map<String, Set<InetAddress>> found = new HashMap<>();
-    for (TransportIdentity.Endpoint member : directory.members().values()) {
+    for (TransportIdentity.Endpoint member : addressBook.members().values()) {
       String host = member.host();
       Set<InetAddress> last = resolvedHosts.getOrDefault(host, Set.of());
       found.put(
           host,
-          resolve == Resolve.ALL || NUMERIC.matcher(host).matches()
-              ? resolveOrKeep(host, last)
+          resolve == LookupMode.ALL || NUMERIC.matcher(host).matches()
+              ? resolveOrUseLastKnown(host, last)
               : last);
     }
     return Map.copyOf(found);
   }
 
-  private static Set<InetAddress> resolveOrKeep(String host, Set<InetAddress> last) {
+  private static Set<InetAddress> resolveOrUseLastKnown(String host, Set<InetAddress> last) {
     try {
       return Set.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
@@ -114,7 +114,7 @@ final class PeerAddressAllowlist {
    * Selects which member hosts a lookup resolves. The other hosts keep their last known IP
    * addresses.
    */
-  private enum Resolve {
+  private enum LookupMode {
     /** Resolves only IP address literals, which needs no DNS lookup and never blocks. */
     NUMERIC_ONLY,
     /**

@@ -160,13 +160,13 @@ public final class Tls {
    */
   synchronized void reloadIfChanged() {
     keyPermissionWarning = files.exposure();
-    String now = files.fingerprint();
-    if (now.equals(processedFingerprint)) {
+    String currentFingerprint = files.fingerprint();
+    if (currentFingerprint.equals(processedFingerprint)) {
       return;
     }
     try {
       active = loadContexts(active.generation + 1);
-      processedFingerprint = now;
+      processedFingerprint = currentFingerprint;
       failure = null;
       counters.tlsRenewals.increment();
       log.info(
@@ -176,11 +176,11 @@ public final class Tls {
     } catch (CredentialsException e) {
       // The certificate and key are replaced one after the other, so report a failure only if the
       // same files fail twice.
-      if (!now.equals(failedFingerprint)) {
-        failedFingerprint = now;
+      if (!currentFingerprint.equals(failedFingerprint)) {
+        failedFingerprint = currentFingerprint;
         return;
       }
-      processedFingerprint = now;
+      processedFingerprint = currentFingerprint;
       failure = e.getMessage();
       counters.tlsRenewalFailures.increment();
       log.warn(

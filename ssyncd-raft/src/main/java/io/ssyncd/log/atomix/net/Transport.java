@@ -61,9 +61,9 @@ public final class Transport {
   private final Map<String, TransportRequestHandler> handlers = new ConcurrentHashMap<>();
   private final Map<String, OutboundConnection> outgoing = new ConcurrentHashMap<>();
   private final InboundConnectionLimiter connectionLimiter;
-  private final MemberAddressBook directory;
+  private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
-  private final MembershipRejections refusals = new MembershipRejections();
+  private final MembershipRejections rejections = new MembershipRejections();
   private final Bootstrap bootstrap;
   private final AtomicBoolean certificateCheckPending = new AtomicBoolean();
   private final EventLoopGroup loops;
@@ -128,8 +128,8 @@ public final class Transport {
     this.resolver =
         Executors.newSingleThreadExecutor(
             Threads.numberedDaemonFactory("ssyncd-dns-" + identity.self()));
-    this.directory = new MemberAddressBook(identity.members());
-    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, directory, resolver);
+    this.addressBook = new MemberAddressBook(identity.members());
+    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, addressBook, resolver);
     this.bootstrap =
         new Bootstrap()
             .group(loops)
@@ -148,8 +148,8 @@ public final class Transport {
    * need not contain the local member.
    */
   public synchronized void setMembers(Map<String, TransportIdentity.Endpoint> newMembers) {
-    Map<String, TransportIdentity.Endpoint> before = directory.members();
-    directory.replace(newMembers);
+    Map<String, TransportIdentity.Endpoint> before = addressBook.members();
+    addressBook.replace(newMembers);
     allowlist.refreshAddresses();
     for (String member : newMembers.keySet()) {
       OutboundConnection known = outgoing.get(member);
@@ -161,8 +161,8 @@ public final class Transport {
             member,
             new OutboundConnection(
                 identity,
-                directory,
-                refusals,
+                addressBook,
+                rejections,
                 member,
                 bootstrap,
                 resolver,
@@ -176,7 +176,7 @@ public final class Transport {
     for (String member : List.copyOf(outgoing.keySet())) {
       if (!newMembers.containsKey(member)) {
         OutboundConnection removed = outgoing.remove(member);
-        refusals.clearRejection(member);
+        rejections.clearRejection(member);
         if (removed != null) {
           removed.close();
         }
@@ -189,7 +189,7 @@ public final class Transport {
    * longer exists.
    */
   public boolean isClusterDissolved() {
-    return refusals.isClusterDissolved();
+    return rejections.isClusterDissolved();
   }
 
   /**
@@ -197,7 +197,7 @@ public final class Transport {
    * did.
    */
   public @Nullable String membershipRejection() {
-    return refusals.describeFirst();
+    return rejections.describeFirstRejection();
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */
@@ -301,7 +301,7 @@ public final class Transport {
     var unused = channel.closeFuture().addListener(closed -> connectionLimiter.onClosed(channel));
     new InboundConnection(
             identity,
-            directory,
+            addressBook,
             allowlist,
             handlers,
             partitionFilter,
@@ -317,11 +317,11 @@ public final class Transport {
    * Reloads changed certificates, and closes connections whose peer certificate is no longer valid.
    * Runs on the resolver thread, which may block on file I/O.
    */
-  private void checkCertificates(Tls secured) {
+  private void checkCertificates(Tls tlsContext) {
     try {
-      secured.reloadIfChanged();
+      tlsContext.reloadIfChanged();
       for (Channel each : connectionLimiter.openChannels()) {
-        String certificateProblem = secured.findCertificateProblem(each);
+        String certificateProblem = tlsContext.findCertificateProblem(each);
         if (certificateProblem != null) {
           counters.outdatedCertificates.increment();
           rejectedPeerLog.warn(
@@ -329,7 +329,7 @@ public final class Transport {
           Channels.close(each);
         }
       }
-      outgoing.values().forEach(each -> each.revalidatePeerCertificate(secured));
+      outgoing.values().forEach(each -> each.revalidatePeerCertificate(tlsContext));
     } catch (RuntimeException e) {
       // Log the failure, and let the next scheduled check try again.
       log.error("The periodic check of the TLS certificates failed.", e);
@@ -338,7 +338,7 @@ public final class Transport {
     }
   }
 
-  private void scheduleCertificateChecks(Tls secured) {
+  private void scheduleCertificateChecks(Tls tlsContext) {
     var unused =
         loops.scheduleWithFixedDelay(
             () -> {
@@ -348,7 +348,7 @@ public final class Transport {
                 return;
               }
               try {
-                resolver.execute(() -> checkCertificates(secured));
+                resolver.execute(() -> checkCertificates(tlsContext));
               } catch (RejectedExecutionException e) {
                 log.debug("Certificate checks have ended because the transport is stopping.");
               }

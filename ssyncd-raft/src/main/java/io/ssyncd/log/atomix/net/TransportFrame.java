@@ -37,11 +37,11 @@ record TransportFrame(byte kind, long id, String subject, byte[] payload) {
     return new TransportFrame(RESPONSE, id, "", payload);
   }
 
-  static TransportFrame noHandler(long id) {
+  static TransportFrame noHandlerResponse(long id) {
     return new TransportFrame(NO_HANDLER, id, "", new byte[0]);
   }
 
-  static TransportFrame failed(long id, String reason) {
+  static TransportFrame errorResponse(long id, String reason) {
     String text = reason.length() > 500 ? reason.substring(0, 500) : reason;
     return new TransportFrame(FAILED, id, "", text.getBytes(StandardCharsets.UTF_8));
   }

@@ -59,7 +59,7 @@ final class ClockSamples {
    * @param wallMinusMonotonicMicros the local wall-clock time minus the local monotonic time, in
    *     microseconds
    */
-  @Nullable ClockOffset offset(long wallMinusMonotonicMicros) {
+  @Nullable ClockOffset estimateOffset(long wallMinusMonotonicMicros) {
     if (count == 0) {
       return null;
     }

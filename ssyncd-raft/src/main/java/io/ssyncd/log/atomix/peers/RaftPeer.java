@@ -85,7 +85,7 @@ public final class RaftPeer {
    *     microseconds
    */
   synchronized @Nullable ClockOffset clockOffset(long wallMinusMonotonicMicros) {
-    return clock.offset(wallMinusMonotonicMicros);
+    return clock.estimateOffset(wallMinusMonotonicMicros);
   }
 
   public synchronized byte @Nullable [] statusMessage() {

@@ -81,7 +81,7 @@ public final class RaftPeerProber {
     transport.unregisterHandler(TAKEOVER_SUBJECT);
   }
 
-  public void publish(byte[] newStatusMessage) {
+  public void setOwnStatusMessage(byte[] newStatusMessage) {
     statusMessage = newStatusMessage.clone();
   }
 
@@ -116,7 +116,9 @@ public final class RaftPeerProber {
    * leader.
    */
   public CompletableFuture<Void> requestTakeover(String member, Duration timeout) {
-    return transport.sendRequest(member, TAKEOVER_SUBJECT, NONE, timeout).thenAccept(answer -> {});
+    return transport
+        .sendRequest(member, TAKEOVER_SUBJECT, NONE, timeout)
+        .thenAccept(response -> {});
   }
 
   private void probeAll() {

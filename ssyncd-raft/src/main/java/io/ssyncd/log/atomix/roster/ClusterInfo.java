@@ -23,14 +23,14 @@ import java.util.TreeMap;
  * @param term the responder's current term
  * @param lastEntry the responder's last log entry
  * @param configuration the Raft configuration, valid only if {@code formed} is true
- * @param roster the desired members and their addresses
+ * @param memberList the desired members and their addresses
  */
 public record ClusterInfo(
     boolean formed,
     long term,
     LastEntry lastEntry,
     RaftConfiguration configuration,
-    MemberList roster) {
+    MemberList memberList) {
   private static final byte VERSION = 1;
   private static final int MAX_BYTES =
       2 + 8 + 16 + 24 + 1 + LogConfig.MAX_MEMBERS * 257 + MemberList.MAX_BYTES;
@@ -82,7 +82,7 @@ public record ClusterInfo(
         .writeI64(configuration.time());
     to.writeU8(configuration.types().size());
     configuration.types().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
-    return to.writeBytes(roster.encode()).toByteArray();
+    return to.writeBytes(memberList.encode()).toByteArray();
   }
 
   /**

@@ -35,7 +35,7 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
   }
 
   /** Returns the configured member list, which applies until a list is committed to the log. */
-  public static MemberList of(LogConfig config) {
+  public static MemberList fromConfig(LogConfig config) {
     return new MemberList(0, config.members());
   }
 
@@ -75,8 +75,8 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
    */
   public static MemberList decode(byte[] bytes) {
     FieldReader from = new FieldReader("the member list", bytes, MAX_BYTES).requireVersion(VERSION);
-    MemberList roster = new MemberList(from.readI64(), from.readMembers());
+    MemberList memberList = new MemberList(from.readI64(), from.readMembers());
     from.requireEnd();
-    return roster;
+    return memberList;
   }
 }

@@ -32,7 +32,7 @@ public final class Membership implements ClusterMembershipService {
   private final LogConfig config;
   private final ChecksummedFile file;
   private final List<Consumer<MemberList>> listeners = new CopyOnWriteArrayList<>();
-  private volatile MemberList roster;
+  private volatile MemberList memberList;
 
   /**
    * Loads the stored member list, or uses the configured list if none is stored.
@@ -43,16 +43,16 @@ public final class Membership implements ClusterMembershipService {
     this.config = config;
     this.file = new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
     byte[] stored = file.read();
-    this.roster = stored == null ? MemberList.of(config) : MemberList.decode(stored);
+    this.memberList = stored == null ? MemberList.fromConfig(config) : MemberList.decode(stored);
   }
 
-  public MemberList roster() {
-    return roster;
+  public MemberList memberList() {
+    return memberList;
   }
 
   /** Returns whether the member list contains the local member. */
   public boolean includesLocalMember() {
-    return roster.contains(config.member());
+    return memberList.contains(config.member());
   }
 
   /**
@@ -65,20 +65,20 @@ public final class Membership implements ClusterMembershipService {
 
   /** Applies a committed membership change. Called on the state machine's thread. */
   public void apply(long index, byte[] change) {
-    adopt(roster.withChange(index, MemberListChange.decode(change)));
+    replaceIfNewer(memberList.withChange(index, MemberListChange.decode(change)));
   }
 
   /**
    * Stores and uses a member list from the log, a snapshot or another member. A list that is not
    * newer than the current one is ignored.
    */
-  public synchronized void adopt(MemberList next) {
-    if (next.index() <= roster.index()) {
+  public synchronized void replaceIfNewer(MemberList next) {
+    if (next.index() <= memberList.index()) {
       return;
     }
-    boolean membersChanged = !next.members().equals(roster.members());
+    boolean membersChanged = !next.members().equals(memberList.members());
     file.write(next.encode());
-    roster = next;
+    memberList = next;
     if (membersChanged) {
       log.info(
           "The cluster members are now {} (since log entry {}).",
@@ -96,13 +96,13 @@ public final class Membership implements ClusterMembershipService {
   @Override
   public Set<Member> getMembers() {
     Set<Member> members = new HashSet<>();
-    roster.members().forEach((name, address) -> members.add(toAtomixMember(name, address)));
+    memberList.members().forEach((name, address) -> members.add(toAtomixMember(name, address)));
     return members;
   }
 
   @Override
   public @Nullable Member getMember(MemberId id) {
-    LogConfig.MemberAddress address = roster.members().get(id.id());
+    LogConfig.MemberAddress address = memberList.members().get(id.id());
     return address == null ? null : toAtomixMember(id.id(), address);
   }
 

@@ -91,7 +91,7 @@ public final class JoinState {
               hasJoined()
                   ? ClusterInfo.RaftConfiguration.of(context.getCluster().getConfiguration())
                   : ClusterInfo.RaftConfiguration.NONE,
-              membership.roster());
+              membership.memberList());
         });
   }
 }

@@ -78,10 +78,10 @@ public final class LeadershipTakeover {
             error ->
                 otherMemberElected || deadlineNanos - System.nanoTime() < RETRY_DELAY.toNanos()
                     ? CompletableFuture.failedFuture(error)
-                    : retryDelay().thenCompose(over -> becomeLeader(deadlineNanos)));
+                    : waitBeforeRetry().thenCompose(over -> becomeLeader(deadlineNanos)));
   }
 
-  private static CompletableFuture<Void> retryDelay() {
+  private static CompletableFuture<Void> waitBeforeRetry() {
     return new CompletableFuture<Void>()
         .completeOnTimeout(null, RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
   }

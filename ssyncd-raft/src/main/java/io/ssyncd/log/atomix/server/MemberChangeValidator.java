@@ -41,7 +41,7 @@ public final class MemberChangeValidator {
    * Returns the reason for rejecting a membership change, or null if the change may be proposed.
    */
   public @Nullable MemberChangeResult findRejection(MemberListChange change, boolean force) {
-    if (!reconfiguration.isLeaderUpToDate() || membership.roster().index() == 0) {
+    if (!reconfiguration.isLeaderUpToDate() || membership.memberList().index() == 0) {
       return MemberChangeResult.notLeader(
           config.member()
               + " cannot change the membership, because it is not the leader or has only just been"
@@ -63,11 +63,11 @@ public final class MemberChangeValidator {
   public boolean isApplied(MemberListChange change) {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
     if (change instanceof MemberListChange.Put put) {
-      return put.address().equals(membership.roster().members().get(put.name()))
+      return put.address().equals(membership.memberList().members().get(put.name()))
           && configured.containsKey(put.name());
     }
     return change instanceof MemberListChange.Remove remove
-        && !membership.roster().contains(remove.name())
+        && !membership.memberList().contains(remove.name())
         && !configured.containsKey(remove.name());
   }
 
@@ -76,14 +76,14 @@ public final class MemberChangeValidator {
    * one change may be in progress (Ongaro's dissertation, section 4.1).
    */
   private @Nullable MemberChangeResult checkNoOtherChangePending(String name) {
-    MemberList roster = membership.roster();
+    MemberList memberList = membership.memberList();
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
-    TreeSet<String> all = new TreeSet<>(roster.members().keySet());
+    TreeSet<String> all = new TreeSet<>(memberList.members().keySet());
     all.addAll(configured.keySet());
     all.remove(name);
     for (String other : all) {
       RaftMember member = configured.get(other);
-      if (!roster.contains(other)) {
+      if (!memberList.contains(other)) {
         return MemberChangeResult.unavailable(
             other + " is still being removed; retry when the removal is complete");
       }
@@ -104,7 +104,7 @@ public final class MemberChangeValidator {
               + " is not a valid member name; use up to 63 letters, digits, dots, hyphens and"
               + " underscores");
     }
-    SortedMap<String, MemberAddress> members = membership.roster().members();
+    SortedMap<String, MemberAddress> members = membership.memberList().members();
     for (Map.Entry<String, MemberAddress> other : members.entrySet()) {
       if (!other.getKey().equals(name) && other.getValue().text().equals(address.text())) {
         return MemberChangeResult.refused(
@@ -131,15 +131,17 @@ public final class MemberChangeValidator {
 
   private @Nullable MemberChangeResult validateRemoval(String name, boolean force) {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
-    MemberList roster = membership.roster();
-    if (!roster.contains(name) && !configured.containsKey(name)) {
+    MemberList memberList = membership.memberList();
+    if (!memberList.contains(name) && !configured.containsKey(name)) {
       return MemberChangeResult.refused(
-          name + " is not a member of this cluster; the members are " + roster.members().keySet());
+          name
+              + " is not a member of this cluster; the members are "
+              + memberList.members().keySet());
     }
     if (name.equals(config.member())) {
       return MemberChangeResult.notLeader(name + " is the leader");
     }
-    SortedMap<String, MemberAddress> remainingVoters = new TreeMap<>(roster.members());
+    SortedMap<String, MemberAddress> remainingVoters = new TreeMap<>(memberList.members());
     remainingVoters.remove(name);
     remainingVoters.keySet().removeIf(other -> !isVoter(configured.get(other)));
     if (remainingVoters.values().stream().allMatch(MemberAddress::witness)) {

@@ -97,7 +97,7 @@ public final class Reconfiguration {
       long term = context.getTerm();
       trackStep(
           submitOperation
-              .apply(PendingOperation.barrier(STEP_TIMEOUT))
+              .apply(PendingOperation.readBarrier(STEP_TIMEOUT))
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
           "apply the log entries of earlier leaders");
     } else {
@@ -114,23 +114,23 @@ public final class Reconfiguration {
   }
 
   private void startNextStep() {
-    MemberList roster = membership.roster();
-    if (roster.index() == 0) {
+    MemberList memberList = membership.memberList();
+    if (memberList.index() == 0) {
       trackStep(
-          propose(new MemberListChange.Initialize(roster.members())),
+          propose(new MemberListChange.Initialize(memberList.members())),
           "record the initial member list");
       return;
     }
     Map<String, RaftMember> configured = raftMembersByName();
     for (RaftMember member : configured.values()) {
       String name = member.memberId().id();
-      if (!roster.contains(name) && !name.equals(config.member())) {
+      if (!memberList.contains(name) && !name.equals(config.member())) {
         LeaveRequest request = LeaveRequest.builder().withMember(member).build();
         trackStep(requireOk(local.leave.apply(request)), "remove member " + name);
         return;
       }
     }
-    for (String name : roster.members().keySet()) {
+    for (String name : memberList.members().keySet()) {
       RaftMember member = configured.get(name);
       if (member == null) {
         JoinRequest request =

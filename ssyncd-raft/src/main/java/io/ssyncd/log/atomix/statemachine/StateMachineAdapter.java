@@ -58,7 +58,7 @@ public final class StateMachineAdapter {
   }
 
   /** Applies a committed membership change, and returns an empty result. */
-  byte[] changeMembers(long index, byte[] change) {
+  byte[] applyMembershipChange(long index, byte[] change) {
     halt.throwIfHalted();
     try {
       membership.apply(index, change);
@@ -78,7 +78,7 @@ public final class StateMachineAdapter {
    * Returns the encoded index of the last entry applied to the state machine. The member that
    * requested a read barrier waits until it has applied that index (Raft paper, section 8).
    */
-  byte[] lastIndex() {
+  byte[] encodeLastAppliedIndex() {
     halt.throwIfHalted();
     return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();
   }
@@ -117,7 +117,7 @@ public final class StateMachineAdapter {
   /** A point-in-time copy of the member list and the state machine's state. */
   public final class CapturedState {
     private final long index = applied.get();
-    private final byte[] roster = membership.roster().encode();
+    private final byte[] memberList = membership.memberList().encode();
     private final StateMachine.Snapshot machineSnapshot;
 
     private CapturedState() {
@@ -137,8 +137,8 @@ public final class StateMachineAdapter {
         // snapshot complete.
         SnapshotFrame.Writer out = new SnapshotFrame.Writer(to);
         DataOutputStream head = new DataOutputStream(out);
-        head.writeInt(roster.length);
-        head.write(roster);
+        head.writeInt(memberList.length);
+        head.write(memberList);
         machineSnapshot.writeTo(out);
         out.close();
       } catch (Throwable cause) {
@@ -162,11 +162,11 @@ public final class StateMachineAdapter {
     try {
       SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
       SnapshotFrame.Reader in = new SnapshotFrame.Reader(from);
-      MemberList roster = header.hasMembers() ? readRoster(in) : null;
+      MemberList memberList = header.hasMembers() ? readMemberList(in) : null;
       machine.readSnapshot(in);
       in.drain();
-      if (roster != null) {
-        membership.adopt(roster);
+      if (memberList != null) {
+        membership.replaceIfNewer(memberList);
       }
       applied.advanceTo(header.lastIndex());
     } catch (Throwable cause) {
@@ -179,7 +179,7 @@ public final class StateMachineAdapter {
     }
   }
 
-  private static MemberList readRoster(InputStream in) throws IOException {
+  private static MemberList readMemberList(InputStream in) throws IOException {
     DataInputStream head = new DataInputStream(in);
     int length = head.readInt();
     if (length < 0 || length > MemberList.MAX_BYTES) {

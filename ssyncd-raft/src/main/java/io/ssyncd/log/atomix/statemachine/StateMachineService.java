@@ -35,8 +35,9 @@ public final class StateMachineService extends AbstractPrimitiveService<Object> 
   @Override
   protected void configure(ServiceExecutor executor) {
     executor.handle(APPLY, this::applyEntry);
-    executor.handle(MEMBERS, commit -> replica.changeMembers(commit.index(), commit.value()));
-    executor.handle(BARRIER, commit -> replica.lastIndex());
+    executor.handle(
+        MEMBERS, commit -> replica.applyMembershipChange(commit.index(), commit.value()));
+    executor.handle(BARRIER, commit -> replica.encodeLastAppliedIndex());
   }
 
   private byte[] applyEntry(Commit<byte[]> commit) {

@@ -59,7 +59,7 @@ public final class DiskSpaceMonitor implements Runnable {
         }
         lowSpaceWarning = Optional.of(text);
       }
-      case GONE -> stopMember(space.describe(measurement.bytes()));
+      case BELOW_MINIMUM -> stopMember(space.describe(measurement.bytes()));
     }
   }
 

@@ -32,7 +32,7 @@ public final class LeaderChangeLogger {
     this.inContact = inContact;
   }
 
-  public synchronized void update(RaftView view) {
+  public synchronized void logIfLeaderChanged(RaftView view) {
     String former = leader;
     String next = view.leader();
     boolean changed = next == null ? former != null : !next.equals(former) || view.term() != term;

@@ -13,7 +13,7 @@ public final class LeaderLogReader {
 
   private LeaderLogReader() {}
 
-  public static void advance(RaftContext context) {
+  public static void advanceTowardsLogEnd(RaftContext context) {
     if (context.isLeader()) {
       RaftLogReader reader = context.getLogReader();
       for (int i = 0; i < MAX_ENTRIES_PER_TICK && reader.hasNext(); i++) {

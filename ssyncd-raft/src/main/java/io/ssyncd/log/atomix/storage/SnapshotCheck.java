@@ -61,7 +61,7 @@ final class SnapshotCheck {
         } catch (IOException | RuntimeException e) {
           // Atomix's buffers can throw any runtime exception for corrupt input.
           damaged.put(file, String.valueOf(e.getMessage()));
-          if (DiskErrors.isCauseOf(e)) {
+          if (DiskErrors.isCausedByDiskError(e)) {
             diskError =
                 new LogRefusedException(
                     "Cannot read the snapshot " + file + ": " + e.getMessage(), e);

@@ -16,7 +16,7 @@ final class SnapshotFiles {
   private SnapshotFiles() {}
 
   /** Returns the path of the complete snapshot with the given log index. */
-  static Path of(Path directory, long index) {
+  static Path snapshotPath(Path directory, long index) {
     return directory.resolve(LogFiles.PREFIX + "-" + index + SUFFIX);
   }
 

@@ -54,7 +54,7 @@ public final class SyncedSnapshotStore extends SnapshotStore {
     return new SyncedSnapshot(
         descriptor,
         this,
-        SnapshotFiles.of(storage.directory().toPath(), index),
+        SnapshotFiles.snapshotPath(storage.directory().toPath(), index),
         tempFileCounter.incrementAndGet(),
         directorySync,
         halt);

@@ -8,27 +8,27 @@ import org.junit.jupiter.api.Test;
 class ContactTimerTest {
   private static final long MS = 1_000_000;
 
-  private final ContactTimer silence =
+  private final ContactTimer timer =
       new ContactTimer(Duration.ofSeconds(3), Duration.ofMillis(500), 0);
 
-  private boolean tooLong(boolean heard, long ms) {
-    return silence.checkExpired(heard, ms * MS);
+  private boolean isExpiredAt(boolean hadContact, long ms) {
+    return timer.updateAndCheckExpired(hadContact, ms * MS);
   }
 
   @Test
   void expiresAfterTimeoutWithoutContact() {
     for (long ms = 50; ms <= 3_000; ms += 50) {
-      assertThat(tooLong(false, ms)).as("%d ms", ms).isFalse();
+      assertThat(isExpiredAt(false, ms)).as("%d ms", ms).isFalse();
     }
-    assertThat(tooLong(false, 3_050)).isTrue();
-    silence.restart(3_050 * MS);
-    assertThat(tooLong(false, 3_100)).isFalse();
+    assertThat(isExpiredAt(false, 3_050)).isTrue();
+    timer.restart(3_050 * MS);
+    assertThat(isExpiredAt(false, 3_100)).isFalse();
   }
 
   @Test
   void contactResetsTimer() {
     for (long ms = 50; ms <= 10_000; ms += 50) {
-      assertThat(tooLong(ms % 1_000 == 0, ms)).as("%d ms", ms).isFalse();
+      assertThat(isExpiredAt(ms % 1_000 == 0, ms)).as("%d ms", ms).isFalse();
     }
   }
 
@@ -38,13 +38,13 @@ class ContactTimerTest {
    */
   @Test
   void localThreadPauseDoesNotCountAsLostContact() {
-    assertThat(tooLong(true, 50)).isFalse();
-    assertThat(tooLong(false, 5_050)).as("the first look after it").isFalse();
-    assertThat(tooLong(false, 5_051)).as("looks that are made up for").isFalse();
-    assertThat(tooLong(true, 5_100)).isFalse();
+    assertThat(isExpiredAt(true, 50)).isFalse();
+    assertThat(isExpiredAt(false, 5_050)).as("the first look after it").isFalse();
+    assertThat(isExpiredAt(false, 5_051)).as("looks that are made up for").isFalse();
+    assertThat(isExpiredAt(true, 5_100)).isFalse();
     for (long ms = 5_150; ms <= 8_100; ms += 50) {
-      assertThat(tooLong(false, ms)).as("%d ms", ms).isFalse();
+      assertThat(isExpiredAt(false, ms)).as("%d ms", ms).isFalse();
     }
-    assertThat(tooLong(false, 8_150)).as("the leader is dead after all").isTrue();
+    assertThat(isExpiredAt(false, 8_150)).as("the leader is dead after all").isTrue();
   }
 }

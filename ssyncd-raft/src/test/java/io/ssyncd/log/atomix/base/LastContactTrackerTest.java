@@ -12,55 +12,55 @@ class LastContactTrackerTest {
   private static final Duration WINDOW = Duration.ofMillis(1000);
 
   private final AtomicLong clock = new AtomicLong(-5);
-  private final LastContactTracker heard = new LastContactTracker(clock::get);
+  private final LastContactTracker tracker = new LastContactTracker(clock::get);
 
-  private boolean majority(String... voters) {
-    return heard.hadQuorumContactWithin(List.of(voters), "a", WINDOW);
+  private boolean hasQuorumContact(String... voters) {
+    return tracker.hadQuorumContactWithin(List.of(voters), "a", WINDOW);
   }
 
   @Test
   void quorumExpiresExactlyAtEndOfContactWindow() {
-    heard.recordContact("b");
+    tracker.recordContact("b");
     clock.addAndGet(WINDOW.toNanos());
-    assertThat(majority("a", "b", "c")).isTrue();
+    assertThat(hasQuorumContact("a", "b", "c")).isTrue();
     clock.incrementAndGet();
-    assertThat(majority("a", "b", "c")).isFalse();
-    heard.recordContact("c");
-    assertThat(majority("a", "b", "c")).isTrue();
+    assertThat(hasQuorumContact("a", "b", "c")).isFalse();
+    tracker.recordContact("c");
+    assertThat(hasQuorumContact("a", "b", "c")).isTrue();
   }
 
   @Test
   void quorumNeedsMoreThanHalfOfVotersAndIgnoresNonVoters() {
-    assertThat(majority("a")).isTrue();
-    assertThat(majority("a", "b")).isFalse();
-    heard.recordContact("b");
-    heard.recordContact("x");
-    assertThat(majority("a", "b")).isTrue();
-    assertThat(majority("a", "b", "c", "d")).isFalse();
-    assertThat(majority("a", "b", "c", "d", "e")).isFalse();
-    heard.recordContact("e");
-    assertThat(majority("a", "b", "c", "d", "e")).isTrue();
+    assertThat(hasQuorumContact("a")).isTrue();
+    assertThat(hasQuorumContact("a", "b")).isFalse();
+    tracker.recordContact("b");
+    tracker.recordContact("x");
+    assertThat(hasQuorumContact("a", "b")).isTrue();
+    assertThat(hasQuorumContact("a", "b", "c", "d")).isFalse();
+    assertThat(hasQuorumContact("a", "b", "c", "d", "e")).isFalse();
+    tracker.recordContact("e");
+    assertThat(hasQuorumContact("a", "b", "c", "d", "e")).isTrue();
   }
 
   @Test
   void reportsRecentCommitOnlyWhileCommitIndexRisesInTerm() {
-    heard.recordCommit(7, 40, false);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).as("an earlier term's").isFalse();
-    heard.recordCommit(7, 40, false);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isFalse();
-    heard.recordCommit(7, 41, false);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isTrue();
-    heard.recordCommit(6, 50, false);
-    heard.recordCommit(7, 41, false);
+    tracker.recordCommit(7, 40, false);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).as("an earlier term's").isFalse();
+    tracker.recordCommit(7, 40, false);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
+    tracker.recordCommit(7, 41, false);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
+    tracker.recordCommit(6, 50, false);
+    tracker.recordCommit(7, 41, false);
     clock.addAndGet(WINDOW.toNanos());
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     clock.incrementAndGet();
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isFalse();
-    heard.recordCommit(7, 42, false);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isTrue();
-    assertThat(heard.hasCommittedWithin(8, WINDOW)).isFalse();
-    heard.recordCommit(8, 42, false);
-    assertThat(heard.hasCommittedWithin(8, WINDOW)).isFalse();
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
+    tracker.recordCommit(7, 42, false);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hasCommittedWithin(8, WINDOW)).isFalse();
+    tracker.recordCommit(8, 42, false);
+    assertThat(tracker.hasCommittedWithin(8, WINDOW)).isFalse();
   }
 
   /**
@@ -69,10 +69,10 @@ class LastContactTrackerTest {
    */
   @Test
   void committedEntryOfCurrentTermCountsOnceAsRecentCommit() {
-    heard.recordCommit(7, 40, true);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isTrue();
+    tracker.recordCommit(7, 40, true);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);
-    heard.recordCommit(7, 40, true);
-    assertThat(heard.hasCommittedWithin(7, WINDOW)).isFalse();
+    tracker.recordCommit(7, 40, true);
+    assertThat(tracker.hasCommittedWithin(7, WINDOW)).isFalse();
   }
 }

@@ -15,14 +15,14 @@ class PeriodicRaftTasksTest {
   /** Regression test: the snapshot task did not run while an earlier periodic task kept failing. */
   @Test
   void failingTaskDoesNotPreventOtherTasks() {
-    PeriodicRaftTasks parts =
+    PeriodicRaftTasks tasks =
         new PeriodicRaftTasks(failed)
             .add("first", () -> ran.add("first"))
             .add("bad", this::throwsAlways)
             .add("worse", this::throwsAnError)
             .add("last", () -> ran.add("last"));
-    parts.run();
-    parts.run();
+    tasks.run();
+    tasks.run();
     assertThat(ran).containsExactly("first", "last", "first", "last");
     assertThat(failed.sum()).isEqualTo(4);
   }
@@ -30,11 +30,11 @@ class PeriodicRaftTasksTest {
   @Test
   void haltPropagatesAndIsNotCountedAsTaskFailure() {
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
-    PeriodicRaftTasks parts =
+    PeriodicRaftTasks tasks =
         new PeriodicRaftTasks(failed)
-            .add("ledger", () -> halted(halt))
+            .add("ledger", () -> throwHaltedError(halt))
             .add("snapshots", () -> ran.add("snapshots"));
-    assertThatThrownBy(parts::run).isInstanceOf(FatalErrorHandler.HaltedError.class);
+    assertThatThrownBy(tasks::run).isInstanceOf(FatalErrorHandler.HaltedError.class);
     assertThat(ran).isEmpty();
     assertThat(failed.sum()).isZero();
   }
@@ -47,7 +47,7 @@ class PeriodicRaftTasksTest {
     throw new AssertionError("on purpose");
   }
 
-  private static void halted(FatalErrorHandler halt) {
+  private static void throwHaltedError(FatalErrorHandler halt) {
     throw halt.halt("on purpose", new IllegalStateException("on purpose"));
   }
 }

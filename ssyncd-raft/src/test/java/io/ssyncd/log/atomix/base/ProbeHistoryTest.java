@@ -16,7 +16,7 @@ class ProbeHistoryTest {
    * Advances time by the given number of probe intervals, and returns whether a one-way network
    * fault was reported.
    */
-  private boolean pass(int intervals, ProbeHistory... working) {
+  private boolean runProbeIntervals(int intervals, ProbeHistory... working) {
     boolean reported = false;
     for (int i = 0; i < intervals; i++) {
       now += PROBE_INTERVAL;
@@ -31,26 +31,26 @@ class ProbeHistoryTest {
 
   @Test
   void reportsADirectionThatStopsUntilItWorksAgain() {
-    assertThat(pass(20, out, in)).isFalse();
-    assertThat(pass(9, out)).isFalse();
-    assertThat(pass(1, out)).isTrue();
+    assertThat(runProbeIntervals(20, out, in)).isFalse();
+    assertThat(runProbeIntervals(9, out)).isFalse();
+    assertThat(runProbeIntervals(1, out)).isTrue();
     assertThat(in.isOnlyWorkingDirection(out, now)).isFalse();
-    assertThat(pass(1, in, out)).isFalse();
+    assertThat(runProbeIntervals(1, in, out)).isFalse();
   }
 
   @Test
   void reportsADirectionThatNeverWorked() {
-    assertThat(pass(10, out)).isFalse();
-    assertThat(pass(1, out)).isTrue();
+    assertThat(runProbeIntervals(10, out)).isFalse();
+    assertThat(runProbeIntervals(1, out)).isTrue();
   }
 
   @Test
   void ignoresAMemberThatDiesAndReconnectsOneDirectionFirst() {
-    assertThat(pass(20, out, in)).isFalse();
-    assertThat(pass(40)).isFalse();
+    assertThat(runProbeIntervals(20, out, in)).isFalse();
+    assertThat(runProbeIntervals(40)).isFalse();
     assertThat(out.hasRecentSuccess(now)).isFalse();
-    assertThat(pass(8, out)).isFalse();
-    assertThat(pass(20, out, in)).isFalse();
+    assertThat(runProbeIntervals(8, out)).isFalse();
+    assertThat(runProbeIntervals(20, out, in)).isFalse();
   }
 
   @Test

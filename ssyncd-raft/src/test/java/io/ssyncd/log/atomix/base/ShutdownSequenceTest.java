@@ -7,37 +7,38 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ShutdownSequenceTest {
-  private final List<String> taken = new ArrayList<>();
+  private final List<String> executedSteps = new ArrayList<>();
 
-  private void fails(String step) {
-    taken.add(step);
+  private void recordAndFail(String step) {
+    executedSteps.add(step);
     throw new IllegalStateException("for the test: " + step);
   }
 
   @Test
   void runsAllStepsAndReportsEveryFailure() {
-    Throwable told =
+    Throwable failure =
         new ShutdownSequence("a test")
-            .runStep("one", () -> taken.add("one"))
-            .runStep("two", () -> fails("two"))
-            .runStep("three", () -> taken.add("three"))
+            .runStep("one", () -> executedSteps.add("one"))
+            .runStep("two", () -> recordAndFail("two"))
+            .runStep("three", () -> executedSteps.add("three"))
             .runStep(
                 "four",
                 () -> {
-                  taken.add("four");
+                  executedSteps.add("four");
                   throw new AssertionError("for the test: four");
                 })
-            .runStep("five", () -> taken.add("five"))
+            .runStep("five", () -> executedSteps.add("five"))
             .finish();
-    assertThat(taken).containsExactly("one", "two", "three", "four", "five");
-    assertThat(told).hasMessageContaining("shut down two");
-    assertThat(told.getSuppressed()).hasSize(1);
-    assertThat(told.getSuppressed()[0]).hasMessageContaining("shut down four");
+    assertThat(executedSteps).containsExactly("one", "two", "three", "four", "five");
+    assertThat(failure).hasMessageContaining("shut down two");
+    assertThat(failure.getSuppressed()).hasSize(1);
+    assertThat(failure.getSuppressed()[0]).hasMessageContaining("shut down four");
   }
 
   @Test
   void cleanShutdownReportsNoFailure() {
-    assertThat(new ShutdownSequence("a test").runStep("one", () -> taken.add("one")).finish())
+    assertThat(
+            new ShutdownSequence("a test").runStep("one", () -> executedSteps.add("one")).finish())
         .isNull();
   }
 }

@@ -49,15 +49,15 @@ class ProposalPipelineTest {
   private final List<String> seen = new ArrayList<>();
   private final AtomicLong sessions = new AtomicLong(100);
   private volatile Function<CommandRequest, CompletableFuture<CommandResponse>> commands =
-      this::applied;
+      this::respondWithSuccess;
   private final LogCounters counters = new LogCounters();
-  private ProposalPipeline line;
+  private ProposalPipeline pipeline;
 
   @BeforeEach
   void connect() {
     server.open =
         request -> {
-          note("open");
+          recordRequest("open");
           return CompletableFuture.completedFuture(
               OpenSessionResponse.builder()
                   .withStatus(RaftResponse.Status.OK)
@@ -67,13 +67,14 @@ class ProposalPipelineTest {
         };
     server.close =
         request -> {
-          note("close " + request.session());
+          recordRequest("close " + request.session());
           return CompletableFuture.completedFuture(
               CloseSessionResponse.builder().withStatus(RaftResponse.Status.OK).build());
         };
     server.keepAlive =
         request -> {
-          note("keep " + request.sessionIds()[0] + " " + request.commandSequenceNumbers()[0]);
+          recordRequest(
+              "keep " + request.sessionIds()[0] + " " + request.commandSequenceNumbers()[0]);
           return CompletableFuture.completedFuture(
               KeepAliveResponse.builder()
                   .withStatus(RaftResponse.Status.OK)
@@ -83,10 +84,10 @@ class ProposalPipelineTest {
         };
     server.command =
         request -> {
-          note("command " + request.session() + " " + request.sequenceNumber());
+          recordRequest("command " + request.session() + " " + request.sequenceNumber());
           return commands.apply(request);
         };
-    line =
+    pipeline =
         new ProposalPipeline(
             new ClientSessionRequests(
                 server,
@@ -103,25 +104,25 @@ class ProposalPipelineTest {
             counters,
             8,
             Duration.ofSeconds(60));
-    line.start();
+    pipeline.start();
   }
 
   @AfterEach
   void disconnect() {
-    line.close("the test is over");
+    pipeline.close("the test is over");
     thread.shutdownNow();
     cluster.shutdownNow();
   }
 
-  private synchronized void note(String what) {
+  private synchronized void recordRequest(String what) {
     seen.add(what);
   }
 
-  private synchronized List<String> seen() {
+  private synchronized List<String> recordedRequests() {
     return new ArrayList<>(seen);
   }
 
-  private CompletableFuture<CommandResponse> applied(CommandRequest request) {
+  private CompletableFuture<CommandResponse> respondWithSuccess(CommandRequest request) {
     return CompletableFuture.completedFuture(ok(request));
   }
 
@@ -139,7 +140,8 @@ class ProposalPipelineTest {
   }
 
   private CompletableFuture<ProposalResponse.Success> submit(String text, Duration timeout) {
-    return line.submit(PendingOperation.proposal(text.getBytes(StandardCharsets.UTF_8), timeout));
+    return pipeline.submit(
+        PendingOperation.proposal(text.getBytes(StandardCharsets.UTF_8), timeout));
   }
 
   private static ProposalResponse.Success get(CompletableFuture<ProposalResponse.Success> future)
@@ -154,16 +156,16 @@ class ProposalPipelineTest {
     commands =
         request -> {
           most.accumulateAndGet(inFlight.incrementAndGet(), Math::max);
-          CompletableFuture<CommandResponse> answer = new CompletableFuture<>();
+          CompletableFuture<CommandResponse> response = new CompletableFuture<>();
           var unused =
               cluster.schedule(
                   () -> {
                     inFlight.decrementAndGet();
-                    answer.complete(ok(request));
+                    response.complete(ok(request));
                   },
                   5,
                   TimeUnit.MILLISECONDS);
-          return answer;
+          return response;
         };
     List<CompletableFuture<ProposalResponse.Success>> all = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
@@ -180,20 +182,25 @@ class ProposalPipelineTest {
     get(submit("one", LONG));
     commands = request -> new CompletableFuture<>();
     CompletableFuture<ProposalResponse.Success> second = submit("two", LONG);
-    await().until(() -> seen().contains("command 101 2"));
-    commands = this::applied;
-    line.onLeaderChanged();
+    await().until(() -> recordedRequests().contains("command 101 2"));
+    commands = this::respondWithSuccess;
+    pipeline.onLeaderChanged();
     assertThat(get(second).index()).isEqualTo(1002);
-    assertThat(seen()).endsWith("command 101 1", "command 101 2", "keep 101 1", "command 101 2");
+    assertThat(recordedRequests())
+        .endsWith("command 101 1", "command 101 2", "keep 101 1", "command 101 2");
   }
 
   @Test
   void retriesUnansweredCommandWithSameSequenceNumber() throws Exception {
     AtomicInteger attempts = new AtomicInteger();
     commands =
-        request -> attempts.incrementAndGet() == 1 ? new CompletableFuture<>() : applied(request);
+        request ->
+            attempts.incrementAndGet() == 1
+                ? new CompletableFuture<>()
+                : respondWithSuccess(request);
     assertThat(get(submit("one", LONG)).index()).isEqualTo(1001);
-    assertThat(seen()).containsExactly("open", "command 101 1", "keep 101 0", "command 101 1");
+    assertThat(recordedRequests())
+        .containsExactly("open", "command 101 1", "keep 101 0", "command 101 1");
   }
 
   @Test
@@ -203,9 +210,9 @@ class ProposalPipelineTest {
     assertThatThrownBy(() -> get(late))
         .hasCauseInstanceOf(LogUnavailableException.class)
         .hasMessageContaining("may still");
-    commands = this::applied;
+    commands = this::respondWithSuccess;
     get(submit("next", LONG));
-    assertThat(seen())
+    assertThat(recordedRequests())
         .containsExactly("open", "command 101 1", "close 101", "open", "command 102 1");
   }
 
@@ -223,9 +230,12 @@ class ProposalPipelineTest {
   void resendsCommandInNewClientSessionAfterExpiry() throws Exception {
     commands =
         request ->
-            request.session() == 101 ? error(RaftError.Type.UNKNOWN_SESSION) : applied(request);
+            request.session() == 101
+                ? error(RaftError.Type.UNKNOWN_SESSION)
+                : respondWithSuccess(request);
     assertThat(get(submit("one", LONG)).index()).isEqualTo(1001);
-    assertThat(seen()).containsExactly("open", "command 101 1", "open", "command 102 1");
+    assertThat(recordedRequests())
+        .containsExactly("open", "command 101 1", "open", "command 102 1");
   }
 
   @Test
@@ -237,11 +247,12 @@ class ProposalPipelineTest {
                 attempts.incrementAndGet() == 1
                     ? RaftError.Type.COMMAND_FAILURE
                     : RaftError.Type.UNKNOWN_SESSION);
-    CompletableFuture<ProposalResponse.Success> doubtful = submit("one", LONG);
-    assertThatThrownBy(() -> get(doubtful)).hasCauseInstanceOf(LogUnavailableException.class);
-    commands = this::applied;
+    CompletableFuture<ProposalResponse.Success> possiblyApplied = submit("one", LONG);
+    assertThatThrownBy(() -> get(possiblyApplied))
+        .hasCauseInstanceOf(LogUnavailableException.class);
+    commands = this::respondWithSuccess;
     assertThat(get(submit("two", LONG)).index()).isEqualTo(1001);
-    assertThat(seen()).endsWith("command 102 1");
+    assertThat(recordedRequests()).endsWith("command 102 1");
   }
 
   @Test
@@ -251,7 +262,7 @@ class ProposalPipelineTest {
         request ->
             attempts.incrementAndGet() < 5
                 ? error(RaftError.Type.ILLEGAL_MEMBER_STATE)
-                : applied(request);
+                : respondWithSuccess(request);
     assertThat(get(submit("one", LONG)).index()).isEqualTo(1001);
     assertThat(attempts).hasValue(5);
   }
@@ -260,12 +271,14 @@ class ProposalPipelineTest {
   void fatalErrorFailsOneCommandAndNextUsesNewClientSession() throws Exception {
     commands =
         request ->
-            request.session() == 101 ? error(RaftError.Type.PROTOCOL_ERROR) : applied(request);
+            request.session() == 101
+                ? error(RaftError.Type.PROTOCOL_ERROR)
+                : respondWithSuccess(request);
     CompletableFuture<ProposalResponse.Success> broken = submit("broken", LONG);
     CompletableFuture<ProposalResponse.Success> sound = submit("sound", LONG);
     assertThatThrownBy(() -> get(broken)).hasCauseInstanceOf(LogUnavailableException.class);
     assertThat(get(sound).index()).isEqualTo(1001);
-    assertThat(seen())
+    assertThat(recordedRequests())
         .containsExactly("open", "command 101 1", "close 101", "open", "command 102 1");
   }
 
@@ -273,7 +286,7 @@ class ProposalPipelineTest {
   void fullQueueRejectsNewCommandAndKeepsQueuedOnes() throws Exception {
     commands = request -> new CompletableFuture<>();
     CompletableFuture<ProposalResponse.Success> first = submit("in flight", LONG);
-    await().until(() -> seen().contains("command 101 1"));
+    await().until(() -> recordedRequests().contains("command 101 1"));
     List<CompletableFuture<ProposalResponse.Success>> waiting = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
       waiting.add(submit("waiting", LONG));
@@ -281,8 +294,8 @@ class ProposalPipelineTest {
     assertThatThrownBy(() -> get(submit("too many", LONG)))
         .hasCauseInstanceOf(RejectedExecutionException.class);
     assertThat(counters.snapshot()).containsEntry("rejected", 1L);
-    commands = this::applied;
-    line.onLeaderChanged();
+    commands = this::respondWithSuccess;
+    pipeline.onLeaderChanged();
     get(first);
     for (CompletableFuture<ProposalResponse.Success> one : waiting) {
       get(one);
@@ -293,11 +306,11 @@ class ProposalPipelineTest {
   void barrierOvertakesQueuedProposals() throws Exception {
     commands = request -> new CompletableFuture<>();
     var first = submit("in flight", LONG);
-    await().until(() -> seen().contains("command 101 1"));
+    await().until(() -> recordedRequests().contains("command 101 1"));
     var waiting = submit("waiting", LONG);
-    var barrier = line.submit(PendingOperation.barrier(LONG));
-    commands = this::applied;
-    line.onLeaderChanged();
+    var barrier = pipeline.submit(PendingOperation.readBarrier(LONG));
+    commands = this::respondWithSuccess;
+    pipeline.onLeaderChanged();
     assertThat(get(first).index()).isEqualTo(1001);
     assertThat(get(barrier).index()).isEqualTo(1002);
     assertThat(get(waiting).index()).isEqualTo(1003);
@@ -308,8 +321,8 @@ class ProposalPipelineTest {
     commands = request -> new CompletableFuture<>();
     CompletableFuture<ProposalResponse.Success> inFlight = submit("one", LONG);
     CompletableFuture<ProposalResponse.Success> waiting = submit("two", LONG);
-    await().until(() -> seen().contains("command 101 1"));
-    line.close("over");
+    await().until(() -> recordedRequests().contains("command 101 1"));
+    pipeline.close("over");
     assertThatThrownBy(() -> get(inFlight)).hasMessageContaining("over");
     assertThatThrownBy(() -> get(waiting)).hasMessageContaining("over");
     assertThatThrownBy(() -> get(submit("three", LONG))).hasMessageContaining("over");

@@ -15,7 +15,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class RaftTypesTest {
-  private static final int ABOVE_ALL = 2000;
+  private static final int REGISTRATION_ID_LIMIT = 2000;
   private static final String NEVER_SENT =
       " by io.ssyncd.log.atomix.codec.RaftTypes$RejectingSerializer";
 
@@ -43,7 +43,8 @@ class RaftTypesTest {
             .toList();
     assertThat(atomix.waitFor()).isZero();
 
-    List<String> ours = types(RaftTypes.PROTOCOL, RaftTypes.STORAGE, RaftTypes.CONFIGURATION);
+    List<String> ours =
+        describeRegistrations(RaftTypes.PROTOCOL, RaftTypes.STORAGE, RaftTypes.CONFIGURATION);
     assertThat(ours).hasSameSizeAs(theirs).hasSizeGreaterThan(100);
     for (int i = 0; i < ours.size(); i++) {
       if (ours.get(i).endsWith(NEVER_SENT)) {
@@ -57,16 +58,16 @@ class RaftTypesTest {
   public static void main(String[] args) {
     Namespace configuration =
         Namespace.builder().register(Namespaces.BASIC).register(ServiceConfig.class).build();
-    types(RaftNamespaces.RAFT_PROTOCOL, RaftNamespaces.RAFT_STORAGE, configuration)
+    describeRegistrations(RaftNamespaces.RAFT_PROTOCOL, RaftNamespaces.RAFT_STORAGE, configuration)
         .forEach(System.out::println);
   }
 
   /** Returns one line per Kryo registration, with its ID, class and serializer. */
-  private static List<String> types(Namespace... namespaces) {
+  private static List<String> describeRegistrations(Namespace... namespaces) {
     List<String> types = new ArrayList<>();
     for (Namespace namespace : namespaces) {
       Kryo kryo = namespace.create();
-      for (int id = 0; id < ABOVE_ALL; id++) {
+      for (int id = 0; id < REGISTRATION_ID_LIMIT; id++) {
         Registration type = kryo.getRegistration(id);
         if (type != null) {
           types.add(

@@ -49,7 +49,7 @@ class WireFormatTest {
    * A length above one hundred million, encoded as a variable-length integer and as a fixed-length
    * integer.
    */
-  private static final List<byte[]> HUGE =
+  private static final List<byte[]> HUGE_LENGTHS =
       List.of(
           new byte[] {(byte) 0xc0, (byte) 0x80, (byte) 0x80, (byte) 0x80, 1},
           new byte[] {8, 0, 0, 0});
@@ -114,7 +114,7 @@ class WireFormatTest {
             StateMachineServiceType.isValidSessionRequest(
                 session("chair", StateMachineServiceType.CONFIG)))
         .isFalse();
-    assertThat(StateMachineServiceType.isValidSessionRequest(session("table", HUGE.get(0))))
+    assertThat(StateMachineServiceType.isValidSessionRequest(session("table", HUGE_LENGTHS.get(0))))
         .isFalse();
   }
 
@@ -151,7 +151,7 @@ class WireFormatTest {
     for (Object message : messages()) {
       byte[] good = serializer.encode(message);
       for (int at = 1; at < good.length; at++) {
-        for (byte[] length : HUGE) {
+        for (byte[] length : HUGE_LENGTHS) {
           byte[] bad = good.clone();
           System.arraycopy(length, 0, bad, at, Math.min(length.length, bad.length - at));
           assertThat(bytesAllocatedByDecode(bad))

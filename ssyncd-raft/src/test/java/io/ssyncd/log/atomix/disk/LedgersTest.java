@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class LedgersTest {
   @TempDir Path directory;
 
-  private Path votes() {
+  private Path voteFile() {
     return directory.resolve(VoteLedger.FILE);
   }
 
@@ -47,12 +47,12 @@ class LedgersTest {
     Random random = new Random(seed);
     for (int slot = 0; slot < 2; slot++) {
       for (int round = 0; round < 20; round++) {
-        Files.deleteIfExists(votes());
+        Files.deleteIfExists(voteFile());
         try (VoteLedger votes = VoteLedger.open(directory)) {
           votes.tryRecordVote(3, "lb1");
           votes.tryRecordVote(5, "lb2");
         }
-        damage(slot, random);
+        flipBitInSlot(slot, random);
         try (VoteLedger votes = VoteLedger.open(directory)) {
           assertThat(votes.votedFor(5)).as("seed %d", seed).isEqualTo("lb2");
         }
@@ -66,9 +66,9 @@ class LedgersTest {
       votes.tryRecordVote(3, "lb1");
     }
     Random random = new Random(1);
-    damage(0, random);
-    damage(1, random);
-    refused();
+    flipBitInSlot(0, random);
+    flipBitInSlot(1, random);
+    assertOpenIsRefused();
   }
 
   @Test
@@ -76,15 +76,15 @@ class LedgersTest {
     byte[] noise = new byte[2 * SlotFile.SLOT_BYTES];
     new Random(2).nextBytes(noise);
     for (byte[] content : new byte[][] {new byte[0], new byte[5], new byte[8192], noise}) {
-      Files.write(votes(), content);
-      refused();
+      Files.write(voteFile(), content);
+      assertOpenIsRefused();
     }
   }
 
-  private void refused() {
+  private void assertOpenIsRefused() {
     assertThatExceptionOfType(LogRefusedException.class)
         .isThrownBy(() -> Ledgers.open(directory))
-        .withMessageContaining(votes().toString())
+        .withMessageContaining(voteFile().toString())
         .withMessageContaining("mv " + directory + " " + directory + ".damaged");
   }
 
@@ -93,8 +93,8 @@ class LedgersTest {
     Ledgers.open(directory).close();
     Files.createFile(directory.resolve("ssyncd-1.log"));
     Ledgers.open(directory).close();
-    Files.delete(votes());
-    refused();
+    Files.delete(voteFile());
+    assertOpenIsRefused();
   }
 
   @Test
@@ -103,7 +103,7 @@ class LedgersTest {
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.tryRecordVote(1, "lb1")).isTrue();
     }
-    assertThat(Files.size(votes())).isEqualTo(2 * SlotFile.SLOT_BYTES);
+    assertThat(Files.size(voteFile())).isEqualTo(2 * SlotFile.SLOT_BYTES);
   }
 
   @Test
@@ -128,9 +128,9 @@ class LedgersTest {
   }
 
   /** Flips a random bit of the record in the given slot of the vote file. */
-  private void damage(int slot, Random random) throws Exception {
+  private void flipBitInSlot(int slot, Random random) throws Exception {
     try (FileChannel channel =
-        FileChannel.open(votes(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+        FileChannel.open(voteFile(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
       long at = slot * (long) SlotFile.SLOT_BYTES + random.nextInt(20);
       ByteBuffer one = ByteBuffer.allocate(1);
       channel.read(one, at);

@@ -28,7 +28,7 @@ class CommitCheckTest {
 
   @TempDir Path directory;
 
-  private static AppendResponse holding(long term, long last) {
+  private static AppendResponse appendSuccess(long term, long last) {
     return AppendResponse.builder()
         .withStatus(RaftResponse.Status.OK)
         .withTerm(term)
@@ -47,71 +47,73 @@ class CommitCheckTest {
   }
 
   /** Makes the server win an election, and lets its first append requests time out. */
-  private static void lead(StandaloneRaftServer c, long term) throws Exception {
-    c.stubResponse(
+  private static void electWithAppendTimeouts(StandaloneRaftServer server, long term)
+      throws Exception {
+    server.stubResponse(
         "vote",
         VoteResponse.builder()
             .withStatus(RaftResponse.Status.OK)
             .withTerm(term)
             .withVoted(true)
             .build());
-    c.stubResponse(
+    server.stubResponse(
         "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
-    c.stubResponse("append", new TimeoutException("the answer is late"));
-    new ServerThread(c.context)
-        .runAndWait(() -> c.context.transition(RaftServer.Role.CANDIDATE), SOON);
-    awaitAppends(c, 2);
-    assertThat(c.context.getTerm()).isEqualTo(term);
+    server.stubResponse("append", new TimeoutException("the answer is late"));
+    new ServerThread(server.context)
+        .runAndWait(() -> server.context.transition(RaftServer.Role.CANDIDATE), SOON);
+    awaitAppends(server, 2);
+    assertThat(server.context.getTerm()).isEqualTo(term);
   }
 
-  private static void check(StandaloneRaftServer c) throws Exception {
+  private static void runCommitCheck(StandaloneRaftServer server) throws Exception {
     CommitCheck check =
-        new CommitCheck(c.context, new LastContactTracker(), new LeaderAppenderAccess(c.context));
-    new ServerThread(c.context).runAndWait(check::tick, SOON);
+        new CommitCheck(
+            server.context, new LastContactTracker(), new LeaderAppenderAccess(server.context));
+    new ServerThread(server.context).runAndWait(check::advanceCommitIndex, SOON);
   }
 
   /**
    * Makes both followers report that they have all entries, and asserts that only {@link
    * CommitCheck} advances the commit index.
    */
-  private static void awaitCommitted(StandaloneRaftServer c, long term, long last)
+  private static void awaitCommitted(StandaloneRaftServer server, long term, long last)
       throws Exception {
-    c.stubResponse("append", holding(term, last));
-    awaitAppends(c, 6);
+    server.stubResponse("append", appendSuccess(term, last));
+    awaitAppends(server, 6);
     // If this assertion fails, Atomix commits these entries on its own and CommitCheck is no longer
     // needed.
-    assertThat(c.context.getCommitIndex()).isZero();
-    check(c);
-    assertThat(c.context.getCommitIndex()).isEqualTo(last);
-    await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == last);
+    assertThat(server.context.getCommitIndex()).isZero();
+    runCommitCheck(server);
+    assertThat(server.context.getCommitIndex()).isEqualTo(last);
+    await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == last);
   }
 
   @Test
   void commitsFirstEntryOfTermDespiteLateResponses() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      lead(c, 1);
-      awaitCommitted(c, 1, 1);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      electWithAppendTimeouts(server, 1);
+      awaitCommitted(server, 1, 1);
     }
   }
 
   @Test
   void commitsEarlierTermEntriesAfterRestartDespiteLateResponses() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      assertThat(c.append("A", 1, 0, 0, c.proposals(1, 5)).succeeded()).isTrue();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      assertThat(server.append("A", 1, 0, 0, server.proposals(1, 5)).succeeded()).isTrue();
     }
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      lead(c, 2);
-      awaitCommitted(c, 2, 6);
-      assertThat(c.machine.size()).isEqualTo(4);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      electWithAppendTimeouts(server, 2);
+      awaitCommitted(server, 2, 6);
+      assertThat(server.machine.size()).isEqualTo(4);
     }
   }
 
   @Test
   void doesNotCommitEntryWithoutQuorum() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      lead(c, 1);
-      check(c);
-      assertThat(c.context.getCommitIndex()).isZero();
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      electWithAppendTimeouts(server, 1);
+      runCommitCheck(server);
+      assertThat(server.context.getCommitIndex()).isZero();
     }
   }
 }

@@ -27,7 +27,7 @@ class CommitIndexNotifierTest {
 
   @TempDir Path directory;
 
-  private static AppendResponse holding(long last) {
+  private static AppendResponse appendSuccess(long last) {
     return AppendResponse.builder()
         .withStatus(RaftResponse.Status.OK)
         .withTerm(1)
@@ -38,50 +38,50 @@ class CommitIndexNotifierTest {
 
   @Test
   void sendsCommitIndexToFollowersWithoutWaitingForHeartbeat() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      c.context.setHeartbeatInterval(NEVER);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      server.context.setHeartbeatInterval(NEVER);
       Serializer wire = WireFormat.serializer();
-      CommitIndexNotifier news =
+      CommitIndexNotifier notifier =
           new CommitIndexNotifier(
-              c.context,
+              server.context,
               (member, request) ->
-                  c.context.getProtocol().append(member, wire.decode(wire.encode(request))));
-      c.context.setCommitListener(news::onCommit);
-      c.stubResponse(
+                  server.context.getProtocol().append(member, wire.decode(wire.encode(request))));
+      server.context.setCommitListener(notifier::onCommit);
+      server.stubResponse(
           "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
-      c.stubResponse("append", holding(1));
-      new ServerThread(c.context)
+      server.stubResponse("append", appendSuccess(1));
+      new ServerThread(server.context)
           .runAndWait(
               () -> {
-                c.context.setTerm(1);
-                c.context.transition(RaftServer.Role.LEADER);
+                server.context.setTerm(1);
+                server.context.transition(RaftServer.Role.LEADER);
               },
               LogCluster.TIMEOUT);
       await()
           .atMost(LogCluster.TIMEOUT)
-          .until(() -> c.commitIndexSentTo("A") == 1 && c.commitIndexSentTo("B") == 1);
+          .until(() -> server.commitIndexSentTo("A") == 1 && server.commitIndexSentTo("B") == 1);
     }
   }
 
   @Test
   void followerAppliesUpToCommitIndexAndKeepsLaterEntries() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      c.append("A", 1, 0, 0, c.proposals(1, 4));
-      assertThat(c.append("A", 1, 3, 1, List.of(), 3).succeeded()).isTrue();
-      assertThat(c.context.getCommitIndex()).isEqualTo(3);
-      await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == 3);
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(4);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      server.append("A", 1, 0, 0, server.proposals(1, 4));
+      assertThat(server.append("A", 1, 3, 1, List.of(), 3).succeeded()).isTrue();
+      assertThat(server.context.getCommitIndex()).isEqualTo(3);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == 3);
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(4);
     }
   }
 
   @Test
   void followerIgnoresCommitIndexOnLogMismatch() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      c.append("A", 1, 0, 0, c.proposals(1, 4));
-      assertThat(c.append("A", 2, 5, 2, List.of(), 5).succeeded()).isFalse();
-      assertThat(c.append("A", 2, 4, 2, List.of(), 4).succeeded()).isFalse();
-      assertThat(c.context.getCommitIndex()).isZero();
-      assertThat(c.context.getLogWriter().getLastIndex()).isEqualTo(4);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      server.append("A", 1, 0, 0, server.proposals(1, 4));
+      assertThat(server.append("A", 2, 5, 2, List.of(), 5).succeeded()).isFalse();
+      assertThat(server.append("A", 2, 4, 2, List.of(), 4).succeeded()).isFalse();
+      assertThat(server.context.getCommitIndex()).isZero();
+      assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(4);
     }
   }
 }

@@ -27,58 +27,58 @@ class LeaderStickinessTest {
   private static final Duration ELECTION = Duration.ofMinutes(10);
 
   @TempDir Path directory;
-  private StandaloneRaftServer c;
+  private StandaloneRaftServer server;
 
   @BeforeEach
   void open() throws Exception {
-    c = StandaloneRaftServer.guarded(directory, ELECTION);
+    server = StandaloneRaftServer.openGuarded(directory, ELECTION);
   }
 
   @AfterEach
   void close() {
-    c.close();
+    server.close();
   }
 
-  private void onServer(Runnable task) throws Exception {
-    new ServerThread(c.context).runAndWait(task, Duration.ofSeconds(10));
+  private void runOnRaftThread(Runnable task) throws Exception {
+    new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   @Test
   void rejectsPreVoteWhileInContactWithLeader() throws Exception {
-    c.heartbeat("A", 3);
+    server.heartbeat("A", 3);
 
-    assertThat(c.grantsPreVote("B", 3)).isFalse();
-    assertThat(c.grantsPreVote("B", 9)).isFalse();
-    assertThat(c.context.getTerm()).isEqualTo(3);
-    assertThat(c.context.getLeader().memberId().id()).isEqualTo("A");
+    assertThat(server.grantsPreVote("B", 3)).isFalse();
+    assertThat(server.grantsPreVote("B", 9)).isFalse();
+    assertThat(server.context.getTerm()).isEqualTo(3);
+    assertThat(server.context.getLeader().memberId().id()).isEqualTo("A");
   }
 
   @Test
   void grantsPreVoteOneHeartbeatBeforeOwnElectionTimeout() throws Exception {
-    c.heartbeat("A", 3);
-    c.contactClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
-    onServer(() -> c.context.setHeartbeatInterval(LogConfig.HEARTBEAT));
+    server.heartbeat("A", 3);
+    server.contactClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
+    runOnRaftThread(() -> server.context.setHeartbeatInterval(LogConfig.HEARTBEAT));
 
-    assertThat(c.grantsPreVote("B", 3)).isTrue();
+    assertThat(server.grantsPreVote("B", 3)).isTrue();
   }
 
   @Test
   void grantsAPreVoteWithoutALeader() throws Exception {
-    assertThat(c.grantsPreVote("B", 3)).isTrue();
+    assertThat(server.grantsPreVote("B", 3)).isTrue();
   }
 
   @Test
   void votesForTransferTargetWhileInContactWithLeader() throws Exception {
-    c.heartbeat("A", 3);
+    server.heartbeat("A", 3);
 
-    assertThat(c.grantsVote("B", 4)).isTrue();
+    assertThat(server.grantsVote("B", 4)).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void ownPreVoteNeedsAMajorityAndKeepsTheTerm(boolean granted) throws Exception {
-    c.heartbeat("A", 3);
-    c.stubResponse(
+    server.heartbeat("A", 3);
+    server.stubResponse(
         "poll",
         PollResponse.builder()
             .withStatus(RaftResponse.Status.OK)
@@ -87,33 +87,33 @@ class LeaderStickinessTest {
             .build());
     AtomicInteger majorities = new AtomicInteger();
 
-    onServer(() -> new PreVote(c.context, majorities::incrementAndGet).start());
+    runOnRaftThread(() -> new PreVote(server.context, majorities::incrementAndGet).start());
     // The empty task above ran on the Raft thread after the pre-vote responses were handled.
-    onServer(() -> {});
+    runOnRaftThread(() -> {});
 
-    assertThat(c.sentCount("poll")).isEqualTo(2);
+    assertThat(server.sentCount("poll")).isEqualTo(2);
     assertThat(majorities).hasValue(granted ? 1 : 0);
-    assertThat(c.context.getTerm()).isEqualTo(3);
+    assertThat(server.context.getTerm()).isEqualTo(3);
   }
 
   @Test
   void aLeaderStepsDownOnlyWhenNoMajorityResponds() throws Exception {
     AtomicBoolean majority = new AtomicBoolean(true);
-    CheckQuorum check = new CheckQuorum(c.context, majority::get, 0);
-    onServer(
+    CheckQuorum check = new CheckQuorum(server.context, majority::get, 0);
+    runOnRaftThread(
         () -> {
-          c.context.setTerm(1);
-          c.context.transition(Role.LEADER);
+          server.context.setTerm(1);
+          server.context.transition(Role.LEADER);
         });
 
     tick(check, 1, 20);
     majority.set(false);
     tick(check, 21, 26);
-    assertThat(c.context.getRole()).isEqualTo(Role.LEADER);
+    assertThat(server.context.getRole()).isEqualTo(Role.LEADER);
 
     tick(check, 27, 27);
-    assertThat(c.context.getRole()).isEqualTo(Role.FOLLOWER);
-    assertThat(c.context.getLeader()).isNull();
+    assertThat(server.context.getRole()).isEqualTo(Role.FOLLOWER);
+    assertThat(server.context.getLeader()).isNull();
   }
 
   /**
@@ -123,7 +123,7 @@ class LeaderStickinessTest {
   private void tick(CheckQuorum check, int from, int to) throws Exception {
     for (int time = from; time <= to; time++) {
       long now = ELECTION.toNanos() * time;
-      onServer(() -> check.tick(now));
+      runOnRaftThread(() -> check.stepDownIfQuorumLost(now));
     }
   }
 }

@@ -34,9 +34,9 @@ class LeakedReaderCloserTest {
             .startAll()) {
       cluster.leader().propose("first");
       cluster.awaitConvergence();
-      long before = openFiles();
+      long before = countOpenSegments();
       long term = cluster.leader().log().status().term();
-      for (int reign = 0; reign < ELECTIONS; reign++) {
+      for (int election = 0; election < ELECTIONS; election++) {
         Node successor = cluster.followers().get(0);
         // A transfer may be rejected while the previous one is in progress. The test needs only
         // some transfers to succeed.
@@ -44,12 +44,12 @@ class LeakedReaderCloserTest {
         cluster.awaitConvergence();
       }
       assertThat(cluster.leader().log().status().term()).isGreaterThan(term);
-      await().atMost(LogCluster.TIMEOUT).until(() -> openFiles() < before + ELECTIONS);
+      await().atMost(LogCluster.TIMEOUT).until(() -> countOpenSegments() < before + ELECTIONS);
     }
   }
 
   /** Returns how many file descriptors this process has open on the members' log segments. */
-  private long openFiles() throws IOException {
+  private long countOpenSegments() throws IOException {
     long open = 0;
     try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/self/fd"))) {
       for (Path descriptor : descriptors) {

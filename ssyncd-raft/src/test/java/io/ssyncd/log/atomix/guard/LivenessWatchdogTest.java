@@ -27,29 +27,29 @@ class LivenessWatchdogTest {
   /** With plain Atomix, the leader sends nothing to a reconnected member for up to a minute. */
   @Test
   void resetsBackoffWhenMemberIsReachableAgain() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      ServerThread thread = new ServerThread(c.context);
-      Duration patience = Duration.ofSeconds(10);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      ServerThread thread = new ServerThread(server.context);
+      Duration timeout = Duration.ofSeconds(10);
       thread.runAndWait(
           () -> {
-            c.context.setTerm(1);
-            c.context.transition(RaftServer.Role.LEADER);
+            server.context.setTerm(1);
+            server.context.transition(RaftServer.Role.LEADER);
           },
-          patience);
-      RaftMemberContext back = c.context.getCluster().getMemberState(MemberId.from("A"));
-      RaftMemberContext away = c.context.getCluster().getMemberState(MemberId.from("B"));
+          timeout);
+      RaftMemberContext back = server.context.getCluster().getMemberState(MemberId.from("A"));
+      RaftMemberContext away = server.context.getCluster().getMemberState(MemberId.from("B"));
       LivenessWatchdog liveness =
           new LivenessWatchdog(
-              c.context, new LastContactTracker(), name -> name.equals("A"), () -> true);
+              server.context, new LastContactTracker(), name -> name.equals("A"), () -> true);
       thread.runAndWait(
           () -> {
             for (int i = 0; i < FAILURES; i++) {
               back.incrementFailureCount();
               away.incrementFailureCount();
             }
-            liveness.tick();
+            liveness.recoverFromStalls();
           },
-          patience);
+          timeout);
       assertThat(back.getFailureCount()).isZero();
       assertThat(away.getFailureCount()).isEqualTo(FAILURES);
     }

@@ -19,13 +19,13 @@ class TransferCatchUpTest {
 
   @TempDir Path directory;
 
-  private static void onThread(StandaloneRaftServer server, Runnable task) throws Exception {
+  private static void runOnRaftThread(StandaloneRaftServer server, Runnable task) throws Exception {
     new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   /** Makes the server the leader. The followers never respond and never start an election. */
-  private static void lead(StandaloneRaftServer server) throws Exception {
-    onThread(
+  private static void forceLeaderRole(StandaloneRaftServer server) throws Exception {
+    runOnRaftThread(
         server,
         () -> {
           server.context.setTerm(1);
@@ -33,8 +33,8 @@ class TransferCatchUpTest {
         });
   }
 
-  private static boolean answer(CompletableFuture<Boolean> may) throws Exception {
-    return may.get(10, TimeUnit.SECONDS);
+  private static boolean awaitResult(CompletableFuture<Boolean> transferAllowed) throws Exception {
+    return transferAllowed.get(10, TimeUnit.SECONDS);
   }
 
   /**
@@ -52,35 +52,39 @@ class TransferCatchUpTest {
 
   @Test
   void nonLeaderAllowsTransferImmediately() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      assertThat(answer(new TransferCatchUp(c.context).awaitCatchUp(A))).isTrue();
+    try (StandaloneRaftServer server =
+        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      assertThat(awaitResult(new TransferCatchUp(server.context).awaitCatchUp(A))).isTrue();
     }
   }
 
   @Test
   void allowsTransferOnceTargetHasCaughtUp() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      TransferCatchUp handover = new TransferCatchUp(c.context);
-      lead(c);
-      CompletableFuture<Boolean> may = handover.awaitCatchUp(A);
-      onThread(c, () -> assertThat(may).as("A holds nothing").isNotDone());
-      onThread(
-          c,
+    try (StandaloneRaftServer server =
+        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      TransferCatchUp handover = new TransferCatchUp(server.context);
+      forceLeaderRole(server);
+      CompletableFuture<Boolean> transferAllowed = handover.awaitCatchUp(A);
+      runOnRaftThread(server, () -> assertThat(transferAllowed).as("A holds nothing").isNotDone());
+      runOnRaftThread(
+          server,
           () ->
-              c.context
+              server
+                  .context
                   .getCluster()
                   .getMemberState(A)
-                  .setMatchIndex(c.context.getLogWriter().getLastIndex()));
-      assertThat(answer(may)).isTrue();
+                  .setMatchIndex(server.context.getLogWriter().getLastIndex()));
+      assertThat(awaitResult(transferAllowed)).isTrue();
     }
   }
 
   @Test
   void rejectsTransferToTargetThatStaysBehind() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      lead(c);
-      c.context.setElectionTimeout(Duration.ofMillis(20));
-      assertThat(answer(new TransferCatchUp(c.context).awaitCatchUp(A))).isFalse();
+    try (StandaloneRaftServer server =
+        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
+      forceLeaderRole(server);
+      server.context.setElectionTimeout(Duration.ofMillis(20));
+      assertThat(awaitResult(new TransferCatchUp(server.context).awaitCatchUp(A))).isFalse();
     }
   }
 }

@@ -27,7 +27,7 @@ final class EchoTransports implements AutoCloseable {
   private final List<Transport> started = new ArrayList<>();
 
   EchoTransports() {
-    LoopbackNetwork network = LoopbackNetwork.unused();
+    LoopbackNetwork network = LoopbackNetwork.findUnused();
     members.put("a", new TransportIdentity.Endpoint(network.address(1), LoopbackNetwork.PORT));
     members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
   }
@@ -35,7 +35,7 @@ final class EchoTransports implements AutoCloseable {
   /**
    * Registers the echo handler and starts the transport. Closing this fixture stops the transport.
    */
-  Transport begin(Transport transport) throws IOException {
+  Transport startWithEchoHandler(Transport transport) throws IOException {
     transport.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
     transport.start();
     started.add(transport);
@@ -54,8 +54,8 @@ final class EchoTransports implements AutoCloseable {
 
   /** Sends "hi" to the given member and returns the response. */
   static String echo(Transport from, String to) throws Exception {
-    byte[] answer = from.sendRequest(to, "echo", HI, TIMEOUT).get(20, TimeUnit.SECONDS);
-    return new String(answer, StandardCharsets.UTF_8);
+    byte[] response = from.sendRequest(to, "echo", HI, TIMEOUT).get(20, TimeUnit.SECONDS);
+    return new String(response, StandardCharsets.UTF_8);
   }
 
   /**

@@ -59,15 +59,15 @@ class FloodTest {
     echoes.close();
   }
 
-  private Transport start(String name, String proof) throws Exception {
+  private Transport start(String name, String authentication) throws Exception {
     TransportIdentity identity = new TransportIdentity("test", name, echoes.members);
-    return echoes.begin(
-        switch (proof) {
+    return echoes.startWithEchoHandler(
+        switch (authentication) {
           case "TLS" ->
               Transport.withTls(
                   identity,
                   List.of(),
-                  TestCertificates.of("test", name),
+                  TestCertificates.forMember("test", name),
                   PartitionFilter.ALLOW_ALL);
           case "key" ->
               Transport.withSharedKey(identity, List.of(), key(), PartitionFilter.ALLOW_ALL);
@@ -96,9 +96,10 @@ class FloodTest {
 
   @ParameterizedTest
   @CsvSource({"none, false", "none, true", "key, false", "key, true", "TLS, false", "TLS, true"})
-  void memberConnectsDespiteConnectionFlood(String proof, boolean greet) throws Exception {
-    Transport b = start("b", proof);
-    byte[] begun = greet ? proof.equals("TLS") ? TLS : PLAIN : NOTHING;
+  void memberConnectsDespiteConnectionFlood(String authentication, boolean startsHandshake)
+      throws Exception {
+    Transport b = start("b", authentication);
+    byte[] begun = startsHandshake ? authentication.equals("TLS") ? TLS : PLAIN : NOTHING;
     for (int i = 0; i < InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE; i++) {
       connect(begun);
     }
@@ -108,16 +109,16 @@ class FloodTest {
         .atMost(Duration.ofSeconds(30))
         .until(() -> b.counters().snapshot().get("too_many_connections") > 0);
 
-    Transport a = start("a", proof);
+    Transport a = start("a", authentication);
 
-    await().atMost(Duration.ofSeconds(30)).until(() -> echoes(a));
+    await().atMost(Duration.ofSeconds(30)).until(() -> isEchoSuccessful(a));
     assertThat(running.isDone()).isFalse();
   }
 
-  private static boolean echoes(Transport a) throws Exception {
+  private static boolean isEchoSuccessful(Transport a) throws Exception {
     try {
       return echo(a, "b").equals("hi");
-    } catch (ExecutionException drawnToGo) {
+    } catch (ExecutionException evicted) {
       return false;
     }
   }

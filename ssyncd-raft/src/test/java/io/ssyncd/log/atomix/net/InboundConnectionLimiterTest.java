@@ -12,10 +12,10 @@ class InboundConnectionLimiterTest {
   private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 
   private final NetCounters counters = new NetCounters();
-  private final InboundConnectionLimiter lobby =
+  private final InboundConnectionLimiter limiter =
       new InboundConnectionLimiter(counters, new RejectedPeerLog("b"));
 
-  private EmbeddedChannel from(String address) {
+  private EmbeddedChannel acceptConnectionFrom(String address) {
     EmbeddedChannel channel =
         new EmbeddedChannel() {
           @Override
@@ -23,36 +23,36 @@ class InboundConnectionLimiterTest {
             return new InetSocketAddress(address, 1);
           }
         };
-    lobby.onAccepted(channel);
+    limiter.onAccepted(channel);
     return channel;
   }
 
   @Test
   void handshakingConnectionSurvivesFloodOfIdleConnections() {
-    EmbeddedChannel member = from("127.0.0.1");
-    lobby.onFirstBytes(member);
+    EmbeddedChannel member = acceptConnectionFrom("127.0.0.1");
+    limiter.onFirstBytes(member);
     for (int i = 0; i < FLOOD; i++) {
-      from("127.0.0.1");
+      acceptConnectionFrom("127.0.0.1");
     }
     assertThat(member.isOpen()).isTrue();
-    assertThat(lobby.openChannels())
+    assertThat(limiter.openChannels())
         .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE + 1);
     assertThat(counters.snapshot())
         .containsEntry(
             "too_many_connections",
             (long) FLOOD - InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
-    assertThat(lobby.onHandshakeCompleted(member, "a")).isNull();
+    assertThat(limiter.onHandshakeCompleted(member, "a")).isNull();
   }
 
   @Test
   void handshakingConnectionSurvivesHandshakeFloodFromAnotherAddress() {
-    EmbeddedChannel member = from("127.0.0.1");
-    lobby.onFirstBytes(member);
+    EmbeddedChannel member = acceptConnectionFrom("127.0.0.1");
+    limiter.onFirstBytes(member);
     for (int i = 0; i < FLOOD; i++) {
-      lobby.onFirstBytes(from("127.0.0.9"));
+      limiter.onFirstBytes(acceptConnectionFrom("127.0.0.9"));
     }
     assertThat(member.isOpen()).isTrue();
-    assertThat(lobby.openChannels())
+    assertThat(limiter.openChannels())
         .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
   }
 
@@ -63,12 +63,12 @@ class InboundConnectionLimiterTest {
   @Test
   void neverEvictsNewestConnection() {
     for (int i = 0; i < FLOOD; i++) {
-      EmbeddedChannel newest = from("127.0.0.1");
+      EmbeddedChannel newest = acceptConnectionFrom("127.0.0.1");
       assertThat(newest.isOpen()).isTrue();
-      lobby.onFirstBytes(newest);
+      limiter.onFirstBytes(newest);
       assertThat(newest.isOpen()).isTrue();
     }
-    assertThat(lobby.openChannels())
+    assertThat(limiter.openChannels())
         .hasSize(InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
   }
 
@@ -77,12 +77,12 @@ class InboundConnectionLimiterTest {
   void evictsRandomlyWhenAllAddressesDiffer() {
     int stayed = 0;
     for (int i = 0; i < 100; i++) {
-      EmbeddedChannel member = from("10.1.0." + i);
-      lobby.onFirstBytes(member);
+      EmbeddedChannel member = acceptConnectionFrom("10.1.0." + i);
+      limiter.onFirstBytes(member);
       for (int other = 0;
           other < InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE / 8;
           other++) {
-        lobby.onFirstBytes(from("10.2." + i + "." + other));
+        limiter.onFirstBytes(acceptConnectionFrom("10.2." + i + "." + other));
       }
       stayed += member.isOpen() ? 1 : 0;
     }

@@ -49,8 +49,8 @@ class KeyedTransportTest {
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------")));
   }
 
-  private Transport keyed(String name, String key) throws IOException {
-    return echoes.begin(
+  private Transport startWithKey(String name, String key) throws IOException {
+    return echoes.startWithEchoHandler(
         Transport.withSharedKey(
             new TransportIdentity("test", name, members),
             List.of(),
@@ -58,8 +58,8 @@ class KeyedTransportTest {
             PartitionFilter.ALLOW_ALL));
   }
 
-  private Transport plain(String name) throws IOException {
-    return echoes.begin(
+  private Transport startWithoutKey(String name) throws IOException {
+    return echoes.startWithEchoHandler(
         new Transport(new TransportIdentity("test", name, members), PartitionFilter.ALLOW_ALL));
   }
 
@@ -69,8 +69,8 @@ class KeyedTransportTest {
 
   @Test
   void membersWithSameKeyExchangeRequests() throws Exception {
-    Transport a = keyed("a", "k");
-    Transport b = keyed("b", "k");
+    Transport a = startWithKey("a", "k");
+    Transport b = startWithKey("b", "k");
     assertThat(echo(a, "b")).isEqualTo("hi");
     assertThat(echo(b, "a")).isEqualTo("hi");
     assertThat(wrongKeys(a) + wrongKeys(b)).isZero();
@@ -78,16 +78,16 @@ class KeyedTransportTest {
 
   @Test
   void wrongKeyIsRejectedAndReportedOnBothSides() throws Exception {
-    Transport a = keyed("a", "k");
-    Transport b = keyed("b", "l");
+    Transport a = startWithKey("a", "k");
+    Transport b = startWithKey("b", "l");
     awaitFailure(a, "b", "different shared keys");
     assertThat(wrongKeys(b)).isPositive();
   }
 
   @Test
   void membersWithAndWithoutKeyCannotConnect() throws Exception {
-    Transport a = plain("a");
-    Transport b = keyed("b", "k");
+    Transport a = startWithoutKey("a");
+    Transport b = startWithKey("b", "k");
     awaitFailure(a, "b", "--key-file");
     awaitFailure(b, "a", "--key-file");
     assertThat(wrongKeys(b)).isPositive();
@@ -97,8 +97,8 @@ class KeyedTransportTest {
   /** The fake server accepts every handshake but sends no proof that it has the shared key. */
   @Test
   void rejectsServerThatDoesNotProveKey() throws Exception {
-    try (ServerSocket unused = impostor(HandshakeResponse.OK)) {
-      Transport a = keyed("a", "k");
+    try (ServerSocket unused = startImpostor(HandshakeResponse.OK)) {
+      Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "did not prove");
       assertThat(wrongKeys(a)).isPositive();
     }
@@ -111,8 +111,8 @@ class KeyedTransportTest {
   @Test
   void ignoresClusterMismatchClaimFromUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
-        impostor(HandshakeResponse.clusterDissolved("this is cluster other, not test"))) {
-      Transport a = keyed("a", "k");
+        startImpostor(HandshakeResponse.clusterDissolved("this is cluster other, not test"))) {
+      Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "this is cluster other");
       assertThat(a.isClusterDissolved()).isFalse();
       assertThat(a.membershipRejection()).isNull();
@@ -125,8 +125,8 @@ class KeyedTransportTest {
    */
   @Test
   void reportsAddressRejectionWithoutQuotingUnauthenticatedPeer() throws Exception {
-    try (ServerSocket unused = impostor(HandshakeResponse.notAMember("empty the directory"))) {
-      Transport a = keyed("a", "k");
+    try (ServerSocket unused = startImpostor(HandshakeResponse.notAMember("empty the directory"))) {
+      Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "cluster.allow");
       assertThat(a.membershipRejection()).contains("cluster.allow").doesNotContain("directory");
       assertThat(a.isClusterDissolved()).isFalse();
@@ -136,7 +136,7 @@ class KeyedTransportTest {
   /**
    * Starts a fake server at member b's address that sends the given response to every connection.
    */
-  private ServerSocket impostor(HandshakeResponse answer) throws IOException {
+  private ServerSocket startImpostor(HandshakeResponse response) throws IOException {
     TransportIdentity.Endpoint b = members.get("b");
     ServerSocket impostor = new ServerSocket(b.port(), 8, InetAddress.getByName(b.host()));
     Thread accepts =
@@ -144,7 +144,7 @@ class KeyedTransportTest {
             () -> {
               while (!impostor.isClosed()) {
                 try (Socket caller = impostor.accept()) {
-                  ByteBuf welcome = answer.encode(UnpooledByteBufAllocator.DEFAULT);
+                  ByteBuf welcome = response.encode(UnpooledByteBufAllocator.DEFAULT);
                   welcome.readBytes(caller.getOutputStream(), welcome.readableBytes());
                   int unused = caller.getInputStream().read(new byte[HandshakeRequest.MAX_BYTES]);
                 } catch (IOException e) {
@@ -161,20 +161,20 @@ class KeyedTransportTest {
   /** A recorded proof is invalid on a new connection, because the server picks a new nonce. */
   @Test
   void rejectsProofReplayedFromAnotherConnection() throws Exception {
-    Transport b = keyed("b", "k");
+    Transport b = startWithKey("b", "k");
     KeyExchange.ClientSide first =
         new KeyExchange.ClientSide(key("k"), new HandshakeRequest("test", "a", "b"));
     byte[] hello = bytes(first.encodeHello(UnpooledByteBufAllocator.DEFAULT));
     byte[] proof;
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(hello);
-      proof = bytes(first.handleResponse(message(socket), UnpooledByteBufAllocator.DEFAULT));
+      proof = bytes(first.handleResponse(readMessage(socket), UnpooledByteBufAllocator.DEFAULT));
     }
     try (Socket socket = connect("b")) {
       socket.getOutputStream().write(hello);
-      ByteBuf unused = message(socket);
+      ByteBuf unused = readMessage(socket);
       socket.getOutputStream().write(proof);
-      assertThat(HandshakeResponse.decode(message(socket)).text())
+      assertThat(HandshakeResponse.decode(readMessage(socket)).text())
           .contains("different shared keys");
     }
     assertThat(wrongKeys(b)).isEqualTo(1);
@@ -194,8 +194,8 @@ class KeyedTransportTest {
 
   @Test
   void malformedHandshakeClosesOnlyItsOwnConnection() throws Exception {
-    Transport a = keyed("a", "k");
-    Transport unused = keyed("b", "k");
+    Transport a = startWithKey("a", "k");
+    Transport unused = startWithKey("b", "k");
     byte[][] hostile = {
       {0, 1, 2},
       {0, 6, 0x73, 0x73, 0x79, 0x64, 2, 1},
@@ -220,14 +220,14 @@ class KeyedTransportTest {
 
   @Test
   void acceptsJoinRequestOnlyWithCorrectKey() throws Exception {
-    Transport b = keyed("b", "k");
+    Transport b = startWithKey("b", "k");
     b.enableJoinRequests(
         (name, at, request) ->
             CompletableFuture.completedFuture(
                 (name + " at " + at.getAddress().getHostAddress())
                     .getBytes(StandardCharsets.UTF_8)));
-    byte[] answer = sendJoinRequest("k");
-    assertThat(new String(answer, StandardCharsets.UTF_8))
+    byte[] response = sendJoinRequest("k");
+    assertThat(new String(response, StandardCharsets.UTF_8))
         .isEqualTo("new at " + members.get("b").host());
     assertThatIOException()
         .isThrownBy(() -> sendJoinRequest("l"))
@@ -250,7 +250,7 @@ class KeyedTransportTest {
     return socket;
   }
 
-  private static ByteBuf message(Socket from) throws IOException {
+  private static ByteBuf readMessage(Socket from) throws IOException {
     DataInputStream in = new DataInputStream(from.getInputStream());
     byte[] bytes = new byte[in.readUnsignedShort()];
     in.readFully(bytes);

@@ -44,11 +44,11 @@ class SlowPeerTest {
   }
 
   private Transport start(String name) throws Exception {
-    return echoes.begin(
+    return echoes.startWithEchoHandler(
         Transport.withTls(
             new TransportIdentity("test", name, echoes.members),
             List.of(),
-            TestCertificates.of("test", name),
+            TestCertificates.forMember("test", name),
             PartitionFilter.ALLOW_ALL));
   }
 

@@ -47,7 +47,7 @@ class TlsTransportTest {
   }
 
   private Transport start(String name, TlsFiles files) throws Exception {
-    return echoes.begin(
+    return echoes.startWithEchoHandler(
         Transport.withTls(
             new TransportIdentity("test", name, members),
             java.util.List.of(),
@@ -56,7 +56,7 @@ class TlsTransportTest {
   }
 
   private Transport start(String name) throws Exception {
-    return start(name, TestCertificates.of("test", name));
+    return start(name, TestCertificates.forMember("test", name));
   }
 
   private static long count(Transport of, String counter) {
@@ -78,14 +78,14 @@ class TlsTransportTest {
 
   @Test
   void startFailsWithCertificateOfAnotherMember() {
-    assertThatThrownBy(() -> start("b", TestCertificates.of("test", "a")))
+    assertThatThrownBy(() -> start("b", TestCertificates.forMember("test", "a")))
         .isInstanceOf(CredentialsException.class)
         .hasMessageContaining("is for ssyncd://test/a");
   }
 
   @Test
   void bothSidesRejectCertificateFromAnotherCa() throws Exception {
-    Transport a = start("a", TestCertificates.of("stranger", "test", "a"));
+    Transport a = start("a", TestCertificates.forMember("stranger", "test", "a"));
     Transport b = start("b");
     awaitFailure(a, "b", "the certificate of ssyncd://test/b was signed by another CA");
     assertThat(a.connectionFailure("b")).contains("was signed by another CA");
@@ -96,8 +96,8 @@ class TlsTransportTest {
 
   @Test
   void serverRejectsClientFromAnotherCaEvenIfClientTrustsServer() throws Exception {
-    TlsFiles ours = TestCertificates.of("test", "b");
-    TlsFiles strange = TestCertificates.of("stranger", "test", "a");
+    TlsFiles ours = TestCertificates.forMember("test", "b");
+    TlsFiles strange = TestCertificates.forMember("stranger", "test", "a");
     Path both = dir.resolve("both.crt");
     Files.writeString(both, Files.readString(ours.ca()) + Files.readString(strange.ca()));
     Transport a = start("a", new TlsFiles(strange.certificate(), strange.key(), both));
@@ -111,8 +111,8 @@ class TlsTransportTest {
   void memberCannotImpersonateAnotherMember() throws Exception {
     members.put("c", new TransportIdentity.Endpoint("127.0.0.1", 1));
     Transport b = start("b");
-    try (SSLSocket socket = tlsTo("b", TestCertificates.of("test", "c"))) {
-      socket.getOutputStream().write(hello("test", "a", "b"));
+    try (SSLSocket socket = connectWithTls("b", TestCertificates.forMember("test", "c"))) {
+      socket.getOutputStream().write(encodeHandshake("test", "a", "b"));
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
           .contains("claims to be a,", "ssyncd://test/c");
@@ -134,11 +134,11 @@ class TlsTransportTest {
   @Test
   void rejectsTrustedCertificateOfAnotherCluster() throws Exception {
     Path both = dir.resolve("both.crt");
-    TlsFiles elsewhere = TestCertificates.of("elsewhere", "elsewhere", "a");
-    TlsFiles ours = TestCertificates.of("test", "b");
+    TlsFiles elsewhere = TestCertificates.forMember("elsewhere", "elsewhere", "a");
+    TlsFiles ours = TestCertificates.forMember("test", "b");
     Files.writeString(both, Files.readString(ours.ca()) + Files.readString(elsewhere.ca()));
     Transport b = start("b", new TlsFiles(ours.certificate(), ours.key(), both));
-    try (SSLSocket socket = tlsTo("b", elsewhere)) {
+    try (SSLSocket socket = connectWithTls("b", elsewhere)) {
       socket.startHandshake();
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8))
@@ -150,7 +150,7 @@ class TlsTransportTest {
   @Test
   void rejectsClientWithoutCertificate() throws Exception {
     Transport b = start("b");
-    try (SSLSocket socket = tlsTo("b", null)) {
+    try (SSLSocket socket = connectWithTls("b", null)) {
       assertRejected(socket);
     }
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") == 1);
@@ -160,7 +160,7 @@ class TlsTransportTest {
   void anExpiredCertificateIsRefused() throws Exception {
     TlsFiles old = TestCertificates.withValidity("test", "a", "-10d", 5);
     Transport b = start("b");
-    try (SSLSocket socket = tlsTo("b", old)) {
+    try (SSLSocket socket = connectWithTls("b", old)) {
       assertRejected(socket);
     }
     await().atMost(TIMEOUT).until(() -> count(b, "tls_failures") == 1);
@@ -187,7 +187,7 @@ class TlsTransportTest {
   void plainTextClientLearnsThatServerUsesTls() throws Exception {
     Transport b = start("b");
     Transport a =
-        echoes.begin(
+        echoes.startWithEchoHandler(
             new Transport(new TransportIdentity("test", "a", members), PartitionFilter.ALLOW_ALL));
     awaitFailure(a, "b", "remote member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
@@ -196,7 +196,7 @@ class TlsTransportTest {
   @Test
   void tlsClientLearnsThatServerUsesPlainText() throws Exception {
     Transport b =
-        echoes.begin(
+        echoes.startWithEchoHandler(
             new Transport(new TransportIdentity("test", "b", members), PartitionFilter.ALLOW_ALL));
     Transport a = start("a");
     awaitFailure(a, "b", "peer uses plain text");
@@ -237,7 +237,7 @@ class TlsTransportTest {
     assertThat(echo(a, "b")).isEqualTo("hi");
     assertThat(a.warnings()).extracting(LogWarning::code).containsExactly("certificate-expires");
 
-    TestCertificates.replace(files, TestCertificates.of("test", "a"));
+    TestCertificates.replace(files, TestCertificates.forMember("test", "a"));
 
     await()
         .atMost(Duration.ofSeconds(30))
@@ -253,7 +253,7 @@ class TlsTransportTest {
   @Tag("long")
   @Test
   void failedRenewalKeepsOldCertificateAndWarns() throws Exception {
-    TlsFiles files = TestCertificates.copy(TestCertificates.of("test", "a"), dir);
+    TlsFiles files = TestCertificates.copy(TestCertificates.forMember("test", "a"), dir);
     Transport a = start("a", files);
     start("b");
     String key = Files.readString(files.key());
@@ -275,13 +275,13 @@ class TlsTransportTest {
 
   @Test
   void closesConnectionWhenPeerCaIsNoLongerTrusted() throws Exception {
-    TlsFiles files = TestCertificates.copy(TestCertificates.of("test", "b"), dir);
+    TlsFiles files = TestCertificates.copy(TestCertificates.forMember("test", "b"), dir);
     Transport a = start("a");
     Transport b = start("b", files);
     assertThat(echo(a, "b")).isEqualTo("hi");
     assertThat(echo(b, "a")).isEqualTo("hi");
 
-    TestCertificates.replace(files, TestCertificates.of("stranger", "test", "b"));
+    TestCertificates.replace(files, TestCertificates.forMember("stranger", "test", "b"));
 
     await().atMost(Duration.ofSeconds(30)).until(() -> count(b, "outdated_certificates") == 2);
     awaitFailure(a, "b", "was signed by another CA");
@@ -295,7 +295,7 @@ class TlsTransportTest {
   private static void assertRejected(SSLSocket socket) {
     assertThatThrownBy(
             () -> {
-              socket.getOutputStream().write(hello("test", "a", "b"));
+              socket.getOutputStream().write(encodeHandshake("test", "a", "b"));
               if (socket.getInputStream().read() < 0) {
                 throw new IOException("closed");
               }
@@ -307,28 +307,32 @@ class TlsTransportTest {
    * Connects with a JDK TLS client that trusts any server and presents the given certificate, or
    * none if null.
    */
-  private SSLSocket tlsTo(String to, @org.jspecify.annotations.Nullable TlsFiles shown)
-      throws Exception {
+  private SSLSocket connectWithTls(
+      String to, @org.jspecify.annotations.Nullable TlsFiles clientCredentials) throws Exception {
     SSLContext context = SSLContext.getInstance("TLS");
     context.init(
-        shown == null ? null : keys(shown), new TrustManager[] {new TrustsAnybody()}, null);
+        clientCredentials == null ? null : keys(clientCredentials),
+        new TrustManager[] {new TrustsAnybody()},
+        null);
     return (SSLSocket)
         context
             .getSocketFactory()
             .createSocket(echoes.connect(to), members.get(to).host(), members.get(to).port(), true);
   }
 
-  private static KeyManager[] keys(TlsFiles shown) throws Exception {
+  private static KeyManager[] keys(TlsFiles clientCredentials) throws Exception {
     char[] password = "x".toCharArray();
     KeyStore store = KeyStore.getInstance("PKCS12");
     store.load(null, null);
     java.security.cert.Certificate certificate;
-    try (var in = Files.newInputStream(shown.certificate())) {
+    try (var in = Files.newInputStream(clientCredentials.certificate())) {
       certificate =
           java.security.cert.CertificateFactory.getInstance("X.509").generateCertificate(in);
     }
     String base64 =
-        Files.readString(shown.key()).replaceAll("-----[A-Z ]+-----", "").replaceAll("\\s", "");
+        Files.readString(clientCredentials.key())
+            .replaceAll("-----[A-Z ]+-----", "")
+            .replaceAll("\\s", "");
     store.setKeyEntry(
         "x",
         java.security.KeyFactory.getInstance("EC")
@@ -355,7 +359,7 @@ class TlsTransportTest {
     }
   }
 
-  private static byte[] hello(String cluster, String from, String to) {
+  private static byte[] encodeHandshake(String cluster, String from, String to) {
     var buffer =
         new HandshakeRequest(cluster, from, to)
             .encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);

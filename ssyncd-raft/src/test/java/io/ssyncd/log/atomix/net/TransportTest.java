@@ -36,7 +36,7 @@ class TransportTest {
 
   @BeforeEach
   void chooseAddresses() {
-    LoopbackNetwork network = LoopbackNetwork.unused();
+    LoopbackNetwork network = LoopbackNetwork.findUnused();
     members.put("a", new TransportIdentity.Endpoint(network.address(1), LoopbackNetwork.PORT));
     members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
   }
@@ -46,8 +46,10 @@ class TransportTest {
     started.forEach(transport -> transport.stop(SECOND));
   }
 
-  private Transport start(String name, String cluster, PartitionFilter reach) throws IOException {
-    Transport transport = new Transport(new TransportIdentity(cluster, name, members), reach);
+  private Transport start(String name, String cluster, PartitionFilter partitionFilter)
+      throws IOException {
+    Transport transport =
+        new Transport(new TransportIdentity(cluster, name, members), partitionFilter);
     transport.registerHandler(
         "echo",
         (from, bytes) ->
@@ -68,7 +70,7 @@ class TransportTest {
         from.sendRequest(to, "echo", HI, SECOND).get(5, TimeUnit.SECONDS), StandardCharsets.UTF_8);
   }
 
-  private static boolean echoes(Transport from, String to) {
+  private static boolean isEchoSuccessful(Transport from, String to) {
     try {
       echo(from, to);
       return true;
@@ -117,7 +119,7 @@ class TransportTest {
     assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(ConnectException.class);
     start("b");
-    await().atMost(Duration.ofSeconds(5)).until(() -> echoes(a, "b"));
+    await().atMost(Duration.ofSeconds(5)).until(() -> isEchoSuccessful(a, "b"));
   }
 
   @Test
@@ -126,9 +128,9 @@ class TransportTest {
     Transport b = start("b");
     echo(a, "b");
     b.stop(SECOND);
-    assertThat(echoes(a, "b")).isFalse();
+    assertThat(isEchoSuccessful(a, "b")).isFalse();
     start("b");
-    await().atMost(Duration.ofSeconds(5)).until(() -> echoes(a, "b"));
+    await().atMost(Duration.ofSeconds(5)).until(() -> isEchoSuccessful(a, "b"));
   }
 
   @Test
@@ -144,7 +146,7 @@ class TransportTest {
           .hasMessageContainingAll("respond", "handshake");
     }
     start("b");
-    await().atMost(Duration.ofSeconds(10)).until(() -> echoes(a, "b"));
+    await().atMost(Duration.ofSeconds(10)).until(() -> isEchoSuccessful(a, "b"));
   }
 
   @Test
@@ -157,7 +159,7 @@ class TransportTest {
     assertThatThrownBy(() -> a.sendRequest("b", "echo", HI, SECOND).get(5, TimeUnit.SECONDS))
         .hasCauseInstanceOf(TimeoutException.class);
     cut.set(false);
-    await().atMost(Duration.ofSeconds(5)).until(() -> echoes(a, "b"));
+    await().atMost(Duration.ofSeconds(5)).until(() -> isEchoSuccessful(a, "b"));
     assertThat(a.counters().snapshot())
         .containsEntry("timeouts", 1L)
         .hasEntrySatisfying("connects", count -> assertThat(count).isEqualTo(2));
@@ -194,12 +196,12 @@ class TransportTest {
   void aSecondMemberOfTheSameNameIsRefused() throws Exception {
     start("b");
     try (Socket socket = connect("b")) {
-      new DataOutputStream(socket.getOutputStream()).write(hello("test", "b", "b"));
+      new DataOutputStream(socket.getOutputStream()).write(encodeHandshake("test", "b", "b"));
       assertThat(readAll(socket)).isPositive();
     }
   }
 
-  private static byte[] hello(String cluster, String from, String to) {
+  private static byte[] encodeHandshake(String cluster, String from, String to) {
     var buffer =
         new HandshakeRequest(cluster, from, to)
             .encode(io.netty.buffer.UnpooledByteBufAllocator.DEFAULT);
@@ -225,7 +227,7 @@ class TransportTest {
       }
     }
     try (Socket socket = connect("b")) {
-      socket.getOutputStream().write(hello("test", "a", "b"));
+      socket.getOutputStream().write(encodeHandshake("test", "a", "b"));
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(in.readNBytes(in.readUnsignedShort())[5]).isZero();
       // After a successful handshake, send a frame header that claims 2 GB.
@@ -305,7 +307,7 @@ class TransportTest {
     for (int i = 0; i < InboundConnectionLimiter.MAX_PER_MEMBER + 1; i++) {
       Socket socket = connect("b");
       open.add(socket);
-      socket.getOutputStream().write(hello("test", "a", "b"));
+      socket.getOutputStream().write(encodeHandshake("test", "a", "b"));
       DataInputStream in = new DataInputStream(socket.getInputStream());
       assertThat(in.readNBytes(in.readUnsignedShort())[5]).isZero();
     }
@@ -344,12 +346,12 @@ class TransportTest {
   void rejectsAndCountsConnectionFromDisallowedAddress() throws Exception {
     Transport here = start("a");
     members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
-    Transport stranger =
+    Transport nonMember =
         new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
-    started.add(stranger);
-    await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.membershipRejection() != null);
-    assertThat(stranger.membershipRejection()).contains("127.0.0.3").contains("cluster.allow");
+    started.add(nonMember);
+    await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
+    await().atMost(SECOND.multipliedBy(10)).until(() -> nonMember.membershipRejection() != null);
+    assertThat(nonMember.membershipRejection()).contains("127.0.0.3").contains("cluster.allow");
     assertThat(here.counters().snapshot().get("not_allowed")).isPositive();
   }
 
@@ -364,18 +366,18 @@ class TransportTest {
     here.start();
     started.add(here);
     members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
-    Transport stranger =
+    Transport nonMember =
         new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
-    started.add(stranger);
-    await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> stranger.membershipRejection() != null);
-    assertThat(stranger.membershipRejection()).contains("c is not a member");
+    started.add(nonMember);
+    await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
+    await().atMost(SECOND.multipliedBy(10)).until(() -> nonMember.membershipRejection() != null);
+    assertThat(nonMember.membershipRejection()).contains("c is not a member");
     here.setMembers(members);
-    await().atMost(SECOND.multipliedBy(10)).until(() -> echoes(stranger, "a"));
-    assertThat(stranger.membershipRejection()).isNull();
+    await().atMost(SECOND.multipliedBy(10)).until(() -> isEchoSuccessful(nonMember, "a"));
+    assertThat(nonMember.membershipRejection()).isNull();
     // Removing member c makes its requests fail again.
     members.remove("c");
     here.setMembers(members);
-    await().atMost(SECOND.multipliedBy(10)).until(() -> !echoes(stranger, "a"));
+    await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
   }
 }

@@ -21,17 +21,17 @@ class ClockSamplesTest {
    * Adds a sample with the given one-way latencies, from a peer whose clock is 1,000 microseconds
    * ahead.
    */
-  private void sample(long at, long there, long back) {
-    sample(at, there, back, 1000);
+  private void addSample(long at, long outboundMicros, long returnMicros) {
+    addSample(at, outboundMicros, returnMicros, 1000);
   }
 
-  private void sample(long at, long there, long back, long ahead) {
-    long received = WALL + at + there + ahead;
-    samples.add(at, received, received + 10, at + there + 10 + back);
+  private void addSample(long at, long outboundMicros, long returnMicros, long ahead) {
+    long received = WALL + at + outboundMicros + ahead;
+    samples.add(at, received, received + 10, at + outboundMicros + 10 + returnMicros);
   }
 
-  private Duration ahead() {
-    return Objects.requireNonNull(samples.offset(WALL)).ahead();
+  private Duration estimatedOffset() {
+    return Objects.requireNonNull(samples.estimateOffset(WALL)).ahead();
   }
 
   private static Duration micros(long micros) {
@@ -40,36 +40,36 @@ class ClockSamplesTest {
 
   @Test
   void offsetIsUnknownWithoutSamples() {
-    assertThat(samples.offset(WALL)).isNull();
+    assertThat(samples.estimateOffset(WALL)).isNull();
   }
 
   @Test
   void symmetricLatencyGivesExactOffset() {
-    sample(0, 300, 300);
-    assertThat(samples.offset(WALL)).isEqualTo(new ClockOffset(micros(1000), micros(300)));
+    addSample(0, 300, 300);
+    assertThat(samples.estimateOffset(WALL)).isEqualTo(new ClockOffset(micros(1000), micros(300)));
   }
 
   @Test
   void usesSampleWithShortestRoundTrip() {
-    sample(0, 5000, 100);
-    sample(10_000, 110, 100);
-    sample(20_000, 100, 9000);
-    assertThat(samples.offset(WALL)).isEqualTo(new ClockOffset(micros(1005), micros(105)));
+    addSample(0, 5000, 100);
+    addSample(10_000, 110, 100);
+    addSample(20_000, 100, 9000);
+    assertThat(samples.estimateOffset(WALL)).isEqualTo(new ClockOffset(micros(1005), micros(105)));
   }
 
   @Test
   void oldSamplesAreForgotten() {
-    sample(0, 10, 10);
+    addSample(0, 10, 10);
     for (int i = 1; i <= ClockSamples.WINDOW; i++) {
-      sample(i * 1000L, 100, 100, 3000);
+      addSample(i * 1000L, 100, 100, 3000);
     }
-    assertThat(ahead()).isEqualTo(micros(3000));
+    assertThat(estimatedOffset()).isEqualTo(micros(3000));
   }
 
   @Test
   void discardsSampleWithNegativeRoundTrip() {
     samples.add(10_000, WALL, WALL, 5000);
-    assertThat(samples.offset(WALL)).isNull();
+    assertThat(samples.estimateOffset(WALL)).isNull();
   }
 
   /**
@@ -79,25 +79,25 @@ class ClockSamplesTest {
   @Test
   void detectsRemoteClockStepAtNextSample() {
     for (int i = 0; i < ClockSamples.WINDOW; i++) {
-      sample(i * 1000L, 10, 10);
+      addSample(i * 1000L, 10, 10);
     }
-    sample(100_000, 500, 700, 3_600_000_000L);
-    assertThat(ahead()).isEqualTo(micros(3_600_000_000L - 100));
-    sample(101_000, 10, 10, 3_600_000_000L);
-    assertThat(ahead()).isEqualTo(micros(3_600_000_000L));
+    addSample(100_000, 500, 700, 3_600_000_000L);
+    assertThat(estimatedOffset()).isEqualTo(micros(3_600_000_000L - 100));
+    addSample(101_000, 10, 10, 3_600_000_000L);
+    assertThat(estimatedOffset()).isEqualTo(micros(3_600_000_000L));
   }
 
   @Test
   void highLatencyIsNotMistakenForClockStep() {
-    sample(0, 10, 10);
-    sample(1000, 400_000, 10);
-    assertThat(ahead()).isEqualTo(micros(1000));
+    addSample(0, 10, 10);
+    addSample(1000, 400_000, 10);
+    assertThat(estimatedOffset()).isEqualTo(micros(1000));
   }
 
   @Test
   void localClockStepChangesOffsetWithoutNewSample() {
-    sample(0, 10, 10);
-    assertThat(Objects.requireNonNull(samples.offset(WALL + 60_000_000)).ahead())
+    addSample(0, 10, 10);
+    assertThat(Objects.requireNonNull(samples.estimateOffset(WALL + 60_000_000)).ahead())
         .isEqualTo(micros(1000 - 60_000_000));
   }
 
@@ -106,8 +106,8 @@ class ClockSamplesTest {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     for (int i = 0; i < 10_000; i++) {
-      sample(i * 250_000L, random.nextLong(20_000), random.nextLong(20_000));
-      ClockOffset offset = Objects.requireNonNull(samples.offset(WALL));
+      addSample(i * 250_000L, random.nextLong(20_000), random.nextLong(20_000));
+      ClockOffset offset = Objects.requireNonNull(samples.estimateOffset(WALL));
       assertThat(offset.ahead().minus(micros(1000)).abs())
           .as("-Dssyncd.seed=%d", seed)
           .isLessThanOrEqualTo(offset.error().plus(micros(1)));

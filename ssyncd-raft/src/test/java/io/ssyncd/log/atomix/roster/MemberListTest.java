@@ -57,9 +57,9 @@ class MemberListTest {
 
   @Test
   void rejectsTruncatedOrTrailingBytes() {
-    byte[] whole = new MemberList(7, members()).encode();
-    for (int length = 0; length < whole.length; length++) {
-      byte[] cut = Arrays.copyOf(whole, length);
+    byte[] encoded = new MemberList(7, members()).encode();
+    for (int length = 0; length < encoded.length; length++) {
+      byte[] cut = Arrays.copyOf(encoded, length);
       assertThatIllegalArgumentException().isThrownBy(() -> MemberList.decode(cut));
     }
     byte[] change = new MemberListChange.Put("lb1", LB1).encode();

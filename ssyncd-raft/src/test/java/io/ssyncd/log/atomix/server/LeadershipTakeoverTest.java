@@ -24,7 +24,8 @@ class LeadershipTakeoverTest {
 
   @TempDir Path directory;
 
-  private static int listeners(RaftContext context) throws ReflectiveOperationException {
+  private static int electionListenerCount(RaftContext context)
+      throws ReflectiveOperationException {
     Field listeners = RaftContext.class.getDeclaredField("electionListeners");
     listeners.setAccessible(true);
     return ((Set<?>) listeners.get(context)).size();
@@ -36,17 +37,17 @@ class LeadershipTakeoverTest {
    */
   @Test
   void removesElectionListenerAfterTimeout() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      int before = listeners(c.context);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      int before = electionListenerCount(server.context);
       assertThatThrownBy(
               () ->
-                  new LeadershipTakeover(c.context, Duration.ofMillis(20))
+                  new LeadershipTakeover(server.context, Duration.ofMillis(20))
                       .becomeLeader()
                       .get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContaining("no leader");
-      assertThat(listeners(c.context)).isEqualTo(before);
-      assertThat(c.sentCount("transfer")).isZero();
+      assertThat(electionListenerCount(server.context)).isEqualTo(before);
+      assertThat(server.sentCount("transfer")).isZero();
     }
   }
 
@@ -54,12 +55,13 @@ class LeadershipTakeoverTest {
    * Makes leader A accept a leadership transfer to the server, and waits until the server starts an
    * election.
    */
-  private static CompletableFuture<Void> handedOver(StandaloneRaftServer c) throws Exception {
-    c.stubResponse(
+  private static CompletableFuture<Void> startTakeover(StandaloneRaftServer server)
+      throws Exception {
+    server.stubResponse(
         "transfer", TransferResponse.builder().withStatus(RaftResponse.Status.OK).build());
-    c.heartbeat("A", 1);
-    CompletableFuture<Void> leads = new LeadershipTakeover(c.context).becomeLeader();
-    await().atMost(TIMEOUT).until(() -> c.sentCount("vote") > 0);
+    server.heartbeat("A", 1);
+    CompletableFuture<Void> leads = new LeadershipTakeover(server.context).becomeLeader();
+    await().atMost(TIMEOUT).until(() -> server.sentCount("vote") > 0);
     return leads;
   }
 
@@ -68,23 +70,23 @@ class LeadershipTakeoverTest {
    */
   @Test
   void givesUpWhenAnotherMemberWinsElection() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      CompletableFuture<Void> leads = handedOver(c);
-      c.heartbeat("B", 3);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      CompletableFuture<Void> leads = startTakeover(server);
+      server.heartbeat("B", 3);
       assertThatThrownBy(() -> leads.get(10, TimeUnit.SECONDS))
           .hasCauseInstanceOf(LogUnavailableException.class)
           .hasMessageContainingAll("B was elected", "term 3");
-      assertThat(c.sentCount("transfer")).isEqualTo(1);
-      assertThat(c.context.getTerm()).isEqualTo(3);
+      assertThat(server.sentCount("transfer")).isEqualTo(1);
+      assertThat(server.context.getTerm()).isEqualTo(3);
     }
   }
 
   @Test
   void retriesTransferWhenOldLeaderIsReelected() throws Exception {
-    try (StandaloneRaftServer c = new StandaloneRaftServer(directory, NEVER)) {
-      CompletableFuture<Void> leads = handedOver(c);
-      c.heartbeat("A", 3);
-      await().atMost(TIMEOUT).until(() -> c.sentCount("transfer") == 2);
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      CompletableFuture<Void> leads = startTakeover(server);
+      server.heartbeat("A", 3);
+      await().atMost(TIMEOUT).until(() -> server.sentCount("transfer") == 2);
       assertThat(leads).isNotDone();
     }
   }

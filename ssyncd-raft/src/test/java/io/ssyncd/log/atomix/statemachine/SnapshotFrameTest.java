@@ -43,18 +43,18 @@ class SnapshotFrameTest {
 
   @Test
   void detectsTruncationAtAnyOffset() {
-    byte[] whole = frame(random(150_000));
-    for (int length = 0; length < whole.length; length += 997) {
-      byte[] cut = java.util.Arrays.copyOf(whole, length);
+    byte[] intactFrame = frame(random(150_000));
+    for (int length = 0; length < intactFrame.length; length += 997) {
+      byte[] cut = java.util.Arrays.copyOf(intactFrame, length);
       assertThatIOException().as("cut at %d", length).isThrownBy(() -> read(cut));
     }
   }
 
   @Test
   void detectsFlippedBitAtAnyOffset() {
-    byte[] whole = frame(random(70_000));
-    for (int at = 16; at < whole.length; at += 311) {
-      byte[] flipped = whole.clone();
+    byte[] intactFrame = frame(random(70_000));
+    for (int at = 16; at < intactFrame.length; at += 311) {
+      byte[] flipped = intactFrame.clone();
       flipped[at] ^= 0x10;
       assertThatIOException().as("flipped at %d", at).isThrownBy(() -> read(flipped));
     }
@@ -62,10 +62,10 @@ class SnapshotFrameTest {
 
   @Test
   void drainVerifiesChecksumOfUnreadBytes() throws Exception {
-    byte[] whole = frame(random(100_000));
-    whole[whole.length - 20] ^= 1;
-    HeapBuffer buffer = HeapBuffer.wrap(whole);
-    buffer.limit(whole.length);
+    byte[] intactFrame = frame(random(100_000));
+    intactFrame[intactFrame.length - 20] ^= 1;
+    HeapBuffer buffer = HeapBuffer.wrap(intactFrame);
+    buffer.limit(intactFrame.length);
     var unused = SnapshotFrame.readHeader(buffer);
     SnapshotFrame.Reader in = new SnapshotFrame.Reader(buffer);
     assertThat(in.readNBytes(100)).hasSize(100);

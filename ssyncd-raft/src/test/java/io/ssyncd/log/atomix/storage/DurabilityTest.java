@@ -165,7 +165,8 @@ public class DurabilityTest {
                   directory.resolve(durability.name()),
                   3,
                   config -> {
-                    AtomixLog log = new AtomixLog(with(config, durability), AtomixLogTest.SMALL);
+                    AtomixLog log =
+                        new AtomixLog(withDurability(config, durability), AtomixLogTest.SMALL);
                     logs.add(log);
                     return log;
                   },
@@ -188,7 +189,7 @@ public class DurabilityTest {
     }
   }
 
-  private static LogConfig with(LogConfig config, Durability durability) {
+  private static LogConfig withDurability(LogConfig config, Durability durability) {
     return new LogConfig(
         config.member(),
         config.directory(),
@@ -247,7 +248,7 @@ public class DurabilityTest {
     assertThat(disk.syncs).hasValue(0);
   }
 
-  private SegmentDisk recording(List<String> done) {
+  private SegmentDisk recordingDisk(List<String> done) {
     return new SegmentDisk(
         directory,
         "ssyncd",
@@ -271,7 +272,7 @@ public class DurabilityTest {
   @Test
   void syncsAllSegmentsAfterTruncation() throws Exception {
     List<String> done = new ArrayList<>();
-    SegmentDisk disk = recording(done);
+    SegmentDisk disk = recordingDisk(done);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");
     Files.writeString(directory.resolve("ssyncd-2.log"), "two");
     disk.sync();
@@ -288,7 +289,7 @@ public class DurabilityTest {
   @Test
   void filesThatAreNewSinceTheLastSyncAreSynced() throws Exception {
     List<String> done = new ArrayList<>();
-    SegmentDisk disk = recording(done);
+    SegmentDisk disk = recordingDisk(done);
     assertThatIOException().isThrownBy(disk::sync);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");
     Files.writeString(directory.resolve("ssyncd-10.log"), "ten");

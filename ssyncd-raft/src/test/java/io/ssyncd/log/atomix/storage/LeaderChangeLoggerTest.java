@@ -16,43 +16,44 @@ import org.junit.jupiter.api.parallel.Isolated;
 
 @Isolated
 class LeaderChangeLoggerTest {
-  private final Set<String> silent = new HashSet<>();
+  private final Set<String> unreachable = new HashSet<>();
   private final LeaderChangeLogger leaders =
-      new LeaderChangeLogger("lb1", name -> !silent.contains(name));
-  private final CapturedLog log = CapturedLog.of(LeaderChangeLogger.class);
+      new LeaderChangeLogger("lb1", name -> !unreachable.contains(name));
+  private final CapturedLog log = CapturedLog.startCapturing(LeaderChangeLogger.class);
 
   @AfterEach
   void close() {
     log.close();
   }
 
-  private void see(@Nullable String leader, long term) {
-    leaders.update(new RaftView("lb1".equals(leader) ? Role.LEADER : Role.FOLLOWER, leader, term));
+  private void reportLeader(@Nullable String leader, long term) {
+    leaders.logIfLeaderChanged(
+        new RaftView("lb1".equals(leader) ? Role.LEADER : Role.FOLLOWER, leader, term));
   }
 
   @Test
   void warnsOnceForEachLossHoweverManyElectionRoundsFollow() {
-    see("lb2", 1);
-    silent.add("lb2");
-    see(null, 1);
-    see(null, 2);
-    see(null, 3);
-    see("lb3", 4);
+    reportLeader("lb2", 1);
+    unreachable.add("lb2");
+    reportLeader(null, 1);
+    reportLeader(null, 2);
+    reportLeader(null, 3);
+    reportLeader("lb3", 4);
     assertThat(log.messagesAt(WARN)).singleElement().asString().contains("lb2");
 
-    silent.add("lb3");
-    see("lb1", 5);
+    unreachable.add("lb3");
+    reportLeader("lb1", 5);
     assertThat(log.messagesAt(WARN)).hasSize(2).last().asString().contains("lb3");
   }
 
   @Test
   void aHandoverNamesTheNewLeaderOnceAndDoesNotWarn() {
-    see(null, 0);
-    see("lb2", 1);
-    see("lb2", 1);
-    see(null, 2);
-    see("lb1", 2);
-    leaders.update(RaftView.NONE);
+    reportLeader(null, 0);
+    reportLeader("lb2", 1);
+    reportLeader("lb2", 1);
+    reportLeader(null, 2);
+    reportLeader("lb1", 2);
+    leaders.logIfLeaderChanged(RaftView.NONE);
 
     assertThat(log.messagesAt(WARN)).isEmpty();
     assertThat(log.messagesAt(INFO))
@@ -62,9 +63,9 @@ class LeaderChangeLoggerTest {
 
   @Test
   void aLeaderThatLosesItsQuorumWarns() {
-    see("lb1", 1);
-    silent.add("lb1");
-    see(null, 1);
+    reportLeader("lb1", 1);
+    unreachable.add("lb1");
+    reportLeader(null, 1);
 
     assertThat(log.messagesAt(WARN)).singleElement().asString().contains("lost leadership");
   }

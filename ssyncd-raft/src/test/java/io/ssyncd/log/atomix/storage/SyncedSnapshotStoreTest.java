@@ -76,14 +76,14 @@ class SyncedSnapshotStoreTest {
     }
   }
 
-  private static List<String> texts(int last) {
+  private static List<String> expectedEntriesUpTo(int last) {
     return IntStream.rangeClosed(2, last).mapToObj(String::valueOf).toList();
   }
 
   /**
    * Applies the entries up to index 10 on a separate server, and returns the bytes of its snapshot.
    */
-  private byte[] snapshotOfTen(List<RaftLogEntry> entries) throws Exception {
+  private byte[] createSnapshotAtIndex10(List<RaftLogEntry> entries) throws Exception {
     try (StandaloneRaftServer other = open("other")) {
       other.append("A", 2, 0, 0, entries.subList(0, 10), 10);
       await().atMost(LogCluster.TIMEOUT).until(() -> other.machine.size() == 9);
@@ -91,7 +91,7 @@ class SyncedSnapshotStoreTest {
       other.tick();
       await()
           .atMost(LogCluster.TIMEOUT)
-          .until(() -> other.machine.snapshots() == 1 && !files("other").isEmpty());
+          .until(() -> other.machine.snapshotCount() == 1 && !files("other").isEmpty());
       other.append("A", 2, 10, 2, entries.subList(10, 11), 11);
       await()
           .atMost(LogCluster.TIMEOUT)
@@ -113,14 +113,14 @@ class SyncedSnapshotStoreTest {
   @Test
   void installedSnapshotIsNotMixedWithUnfinishedLocalOneOfSameIndex() throws Exception {
     byte[] sent = bytes(3_000, 2);
-    try (StandaloneRaftServer c = open("c")) {
-      Snapshot own = write(c, 7, bytes(1_000, 1));
-      assertThat(c.install("A", 2, 7, sent).status()).isEqualTo(RaftResponse.Status.OK);
-      assertThat(read(c.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
+    try (StandaloneRaftServer server = open("c")) {
+      Snapshot own = write(server, 7, bytes(1_000, 1));
+      assertThat(server.install("A", 2, 7, sent).status()).isEqualTo(RaftResponse.Status.OK);
+      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
       // The local snapshot is now a duplicate. Plain Atomix would delete the file that both
       // snapshots shared.
       own.complete();
-      assertThat(read(c.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
+      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
       assertThat(files("c")).containsExactly("ssyncd-7.snapshot");
     }
   }
@@ -132,23 +132,24 @@ class SyncedSnapshotStoreTest {
    */
   @Test
   void doesNotSnapshotStaleStateBeforeInstalledSnapshotIsLoaded() throws Exception {
-    try (StandaloneRaftServer c = open("c")) {
-      List<RaftLogEntry> entries = c.proposals(2, 12);
-      byte[] ofTen = snapshotOfTen(entries);
-      c.append("A", 2, 0, 0, entries.subList(0, 10), 5);
-      await().atMost(LogCluster.TIMEOUT).until(() -> c.machine.size() == 4);
-      c.install("A", 2, 10, ofTen);
+    try (StandaloneRaftServer server = open("c")) {
+      List<RaftLogEntry> entries = server.proposals(2, 12);
+      byte[] snapshotAtIndex10 = createSnapshotAtIndex10(entries);
+      server.append("A", 2, 0, 0, entries.subList(0, 10), 5);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.machine.size() == 4);
+      server.install("A", 2, 10, snapshotAtIndex10);
       // Entries 6 to 10 are now committed, but are skipped because the installed snapshot covers
       // them.
-      c.append("A", 2, 10, 2, List.of(), 10);
-      await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == 10);
-      assertThat(c.machine.size()).isEqualTo(4);
-      CompletableFuture<Void> taken = c.takeSnapshot();
-      tickUntil(c, () -> taken.isDone() || c.machine.snapshots() > 0);
-      c.append("A", 2, 10, 2, entries.subList(10, 12), 12);
-      tickUntil(c, () -> taken.isDone() && c.context.getLastApplied() == 12);
-      assertThat(c.machine.entries()).isEqualTo(texts(12));
-      assertThat(read(c.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(ofTen);
+      server.append("A", 2, 10, 2, List.of(), 10);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == 10);
+      assertThat(server.machine.size()).isEqualTo(4);
+      CompletableFuture<Void> taken = server.takeSnapshot();
+      tickUntil(server, () -> taken.isDone() || server.machine.snapshotCount() > 0);
+      server.append("A", 2, 10, 2, entries.subList(10, 12), 12);
+      tickUntil(server, () -> taken.isDone() && server.context.getLastApplied() == 12);
+      assertThat(server.machine.entries()).isEqualTo(expectedEntriesUpTo(12));
+      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot()))
+          .isEqualTo(snapshotAtIndex10);
     }
   }
 
@@ -159,21 +160,21 @@ class SyncedSnapshotStoreTest {
   @Test
   void doesNotSnapshotEmptyStateAfterRestart() throws Exception {
     List<RaftLogEntry> entries;
-    try (StandaloneRaftServer c = open("c")) {
-      entries = c.proposals(2, 11);
-      byte[] ofTen = snapshotOfTen(entries);
-      c.append("A", 2, 0, 0, entries.subList(0, 10), 5);
-      c.install("A", 2, 10, ofTen);
-      c.syncer.whenSynced().get(5, TimeUnit.SECONDS);
+    try (StandaloneRaftServer server = open("c")) {
+      entries = server.proposals(2, 11);
+      byte[] snapshotAtIndex10 = createSnapshotAtIndex10(entries);
+      server.append("A", 2, 0, 0, entries.subList(0, 10), 5);
+      server.install("A", 2, 10, snapshotAtIndex10);
+      server.syncer.whenSynced().get(5, TimeUnit.SECONDS);
     }
-    try (StandaloneRaftServer c = open("c")) {
-      c.append("A", 2, 10, 2, List.of(), 10);
-      await().atMost(LogCluster.TIMEOUT).until(() -> c.context.getLastApplied() == 10);
-      CompletableFuture<Void> taken = c.takeSnapshot();
-      tickUntil(c, () -> taken.isDone() || c.machine.snapshots() > 0);
-      c.append("A", 2, 10, 2, entries.subList(10, 11), 11);
-      tickUntil(c, () -> taken.isDone() && c.context.getLastApplied() == 11);
-      assertThat(c.machine.entries()).isEqualTo(texts(11));
+    try (StandaloneRaftServer server = open("c")) {
+      server.append("A", 2, 10, 2, List.of(), 10);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == 10);
+      CompletableFuture<Void> taken = server.takeSnapshot();
+      tickUntil(server, () -> taken.isDone() || server.machine.snapshotCount() > 0);
+      server.append("A", 2, 10, 2, entries.subList(10, 11), 11);
+      tickUntil(server, () -> taken.isDone() && server.context.getLastApplied() == 11);
+      assertThat(server.machine.entries()).isEqualTo(expectedEntriesUpTo(11));
     }
   }
 
@@ -182,17 +183,17 @@ class SyncedSnapshotStoreTest {
   void renamesSnapshotWhenCompleteAndDeletesOldOneAfterSync() throws Exception {
     List<List<String>> seen = new ArrayList<>();
     List<byte[]> contents = new ArrayList<>();
-    try (StandaloneRaftServer c = open("c")) {
-      SyncedSnapshotStore all =
+    try (StandaloneRaftServer server = open("c")) {
+      SyncedSnapshotStore store =
           new SyncedSnapshotStore(
-              c.storage,
+              server.storage,
               () -> {
                 seen.add(files("c"));
                 contents.add(Files.readAllBytes(directory.resolve("c/" + seen.get(0).get(0))));
               },
               new FatalErrorHandler(why -> {}));
       for (long index : new long[] {3, 8}) {
-        Snapshot snapshot = all.newSnapshot(index, new WallClockTimestamp());
+        Snapshot snapshot = store.newSnapshot(index, new WallClockTimestamp());
         try (SnapshotWriter writer = snapshot.openWriter()) {
           writer.write(bytes(500, (int) index));
         }
@@ -205,8 +206,8 @@ class SyncedSnapshotStoreTest {
       assertThat(contents.get(0)).hasSizeGreaterThan(500).contains(bytes(500, 3));
       assertThat(files("c")).containsExactly("ssyncd-8.snapshot");
       // The store also drops the deleted snapshot from memory.
-      assertThat(all.getSnapshot(3)).isNull();
-      assertThat(all.getSnapshot(8)).isSameAs(all.getCurrentSnapshot());
+      assertThat(store.getSnapshot(3)).isNull();
+      assertThat(store.getSnapshot(8)).isSameAs(store.getCurrentSnapshot());
     }
   }
 
@@ -216,10 +217,10 @@ class SyncedSnapshotStoreTest {
    */
   @Test
   void failureToFinishSnapshotHaltsMember() throws Exception {
-    try (StandaloneRaftServer c = open("c")) {
+    try (StandaloneRaftServer server = open("c")) {
       FatalErrorHandler halt = new FatalErrorHandler(why -> {});
-      SyncedSnapshotStore all = new SyncedSnapshotStore(c.storage, () -> {}, halt);
-      SnapshotWriter writer = all.newSnapshot(3, new WallClockTimestamp()).openWriter();
+      SyncedSnapshotStore store = new SyncedSnapshotStore(server.storage, () -> {}, halt);
+      SnapshotWriter writer = store.newSnapshot(3, new WallClockTimestamp()).openWriter();
       writer.write(bytes(500, 3));
       writer.buffer().close(); // Syncing the snapshot fails because its buffer is already closed.
       assertThatExceptionOfType(FatalErrorHandler.HaltedError.class).isThrownBy(writer::close);
@@ -229,10 +230,10 @@ class SyncedSnapshotStoreTest {
 
   @Test
   void failureToCreateSnapshotFileHaltsMember() throws Exception {
-    try (StandaloneRaftServer c = open("c")) {
+    try (StandaloneRaftServer server = open("c")) {
       FatalErrorHandler halt = new FatalErrorHandler(why -> {});
-      SyncedSnapshotStore all = new SyncedSnapshotStore(c.storage, () -> {}, halt);
-      Snapshot snapshot = all.newSnapshot(3, new WallClockTimestamp());
+      SyncedSnapshotStore store = new SyncedSnapshotStore(server.storage, () -> {}, halt);
+      Snapshot snapshot = store.newSnapshot(3, new WallClockTimestamp());
       Files.createDirectory(directory.resolve("c/ssyncd-3.snapshot.new-1"));
       assertThatExceptionOfType(FatalErrorHandler.HaltedError.class)
           .isThrownBy(snapshot::openWriter);
@@ -242,13 +243,13 @@ class SyncedSnapshotStoreTest {
 
   @Test
   void deletesUnfinishedSnapshotOnStart() throws Exception {
-    try (StandaloneRaftServer c = open("c")) {
-      Snapshot unused = write(c, 7, bytes(100, 1));
+    try (StandaloneRaftServer server = open("c")) {
+      Snapshot unused = write(server, 7, bytes(100, 1));
       assertThat(files("c")).hasSize(1);
     }
-    try (StandaloneRaftServer c = open("c")) {
+    try (StandaloneRaftServer server = open("c")) {
       assertThat(files("c")).isEmpty();
-      assertThat(c.context.getSnapshotStore().getCurrentSnapshot()).isNull();
+      assertThat(server.context.getSnapshotStore().getCurrentSnapshot()).isNull();
     }
   }
 

@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the responses of the file set control commands against a fake file set service. */
-class FilesVerbsTest {
+class FileSetCommandsTest {
   private static final ControlClientCredentials ROOT =
       new ControlClientCredentials(System.getProperty("user.name"), ControlAccessRole.SECRETS);
   private static final ControlClientCredentials SECRETS =
@@ -50,7 +50,7 @@ class FilesVerbsTest {
 
   @BeforeEach
   void open() throws IOException {
-    sets = new FakeFileSets(open(Files.createDirectory(dir.resolve("web"))));
+    sets = new FakeFileSets(makeWorldReadable(Files.createDirectory(dir.resolve("web"))));
     part = new FileSetServicePart(sets);
   }
 
@@ -58,7 +58,7 @@ class FilesVerbsTest {
    * Makes the directory and its temporary parent world-readable. JUnit creates owner-only
    * directories, which would make every file count as private.
    */
-  private Path open(Path path) throws IOException {
+  private Path makeWorldReadable(Path path) throws IOException {
     for (Path at : List.of(dir, path)) {
       Files.setPosixFilePermissions(at, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
@@ -73,21 +73,22 @@ class FilesVerbsTest {
     return request;
   }
 
-  private RecordingReply ask(ControlClientCredentials who, String verb, ObjectNode request)
-      throws Exception {
-    RecordingReply heard = new RecordingReply(who);
-    part.controlHandlers().get(verb).handle(request, heard);
-    return heard;
+  private RecordingReply sendRequest(
+      ControlClientCredentials caller, String command, ObjectNode request) throws Exception {
+    RecordingReply reply = new RecordingReply(caller);
+    part.controlHandlers().get(command).handle(request, reply);
+    return reply;
   }
 
   @Test
   void rejectsUnknownFileSetAndListsKnownOnes() throws Exception {
-    for (String verb : List.of("files-write", "files-restore", "files-diff", "files-history")) {
-      RecordingReply heard = ask(ROOT, verb, request("set", "wbe"));
-      assertThat(heard.exit).as(verb).isEqualTo(ExitCode.REFUSED);
-      assertThat(heard.error).as(verb).containsSubsequence("wbe", "web");
+    for (String command : List.of("files-write", "files-restore", "files-diff", "files-history")) {
+      RecordingReply reply = sendRequest(ROOT, command, request("set", "wbe"));
+      assertThat(reply.exit).as(command).isEqualTo(ExitCode.REFUSED);
+      assertThat(reply.error).as(command).containsSubsequence("wbe", "web");
     }
-    assertThat(ask(ROOT, "files-status", request("set", "wbe")).exit).isEqualTo(ExitCode.REFUSED);
+    assertThat(sendRequest(ROOT, "files-status", request("set", "wbe")).exit)
+        .isEqualTo(ExitCode.REFUSED);
     assertThat(sets.receivedCalls).isEmpty();
   }
 
@@ -95,35 +96,35 @@ class FilesVerbsTest {
   void mapsPublishResultToExitCode() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.PROVEN, null));
-    assertThat(written()).isEqualTo("0 live");
+    assertThat(runFilesWrite()).isEqualTo("0 live");
     sets.nextResult = CompletableFuture.completedFuture(version(7, 0, State.PROVEN, null));
-    assertThat(written()).isEqualTo("0 unchanged");
+    assertThat(runFilesWrite()).isEqualTo("0 unchanged");
     sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.BACK, "lb2: no"));
-    assertThat(written()).isEqualTo("65 back");
+    assertThat(runFilesWrite()).isEqualTo("65 back");
     sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, "lb2: no"));
-    assertThat(written()).isEqualTo("65 dropped");
-    assertThat(written("dryRun")).isEqualTo("65 dropped");
+    assertThat(runFilesWrite()).isEqualTo("65 dropped");
+    assertThat(runFilesWrite("dryRun")).isEqualTo("65 dropped");
     sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, null));
-    assertThat(written("dryRun")).isEqualTo("0 dry-run");
+    assertThat(runFilesWrite("dryRun")).isEqualTo("0 dry-run");
     assertThat(sets.receivedCalls).last().isEqualTo("publish web Optional.empty  true false");
   }
 
   @Test
   void dismissAsksForARetryIfAMemberDidNotRespond() throws Exception {
     sets.dismissals = List.of(new Dismissal("lb1", 2, null));
-    assertThat(ask(OPERATOR, "files-dismiss", request()).exit).isZero();
+    assertThat(sendRequest(OPERATOR, "files-dismiss", request()).exit).isZero();
 
     sets.dismissals = List.of(new Dismissal("lb1", 2, null), new Dismissal("lb2", 1, "down"));
-    RecordingReply heard = ask(OPERATOR, "files-dismiss", request());
-    assertThat(heard.exit).isEqualTo(ExitCode.TRY_AGAIN);
-    assertThat(heard.result.at("/members/1/error").asText()).isEqualTo("down");
+    RecordingReply reply = sendRequest(OPERATOR, "files-dismiss", request());
+    assertThat(reply.exit).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(reply.result.at("/members/1/error").asText()).isEqualTo("down");
   }
 
-  private String written(String... flags) throws Exception {
+  private String runFilesWrite(String... flags) throws Exception {
     ObjectNode request = request();
     List.of(flags).forEach(flag -> request.put(flag, true));
-    RecordingReply heard = ask(OPERATOR, "files-write", request);
-    return heard.exit + " " + heard.result.path("result").asText();
+    RecordingReply reply = sendRequest(OPERATOR, "files-write", request);
+    return reply.exit + " " + reply.result.path("result").asText();
   }
 
   @Test
@@ -131,29 +132,29 @@ class FilesVerbsTest {
     sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.CHECK, "lb2: line 7: no such backend"));
-    RecordingReply refused = ask(ROOT, "files-write", request());
+    RecordingReply refused = sendRequest(ROOT, "files-write", request());
     assertThat(refused.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(refused.error).isEqualTo("lb2: line 7: no such backend");
 
     sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.CONFLICT, "version 9 of lb2 came first"));
-    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
     sets.nextResult =
         CompletableFuture.failedFuture(
             new RefusedException(RefusedException.Reason.BUSY, "a.pem is still being written"));
-    assertThat(ask(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
 
     sets.nextResult = CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
-    assertThatThrownBy(() -> ask(ROOT, "files-write", request()))
+    assertThatThrownBy(() -> sendRequest(ROOT, "files-write", request()))
         .isInstanceOf(LogUnavailableException.class);
   }
 
   @Test
   void publishProgressNamesPendingMembers() throws Exception {
-    sets.coming = version(9, 7, State.STAGED, null);
+    sets.pendingVersion = version(9, 7, State.STAGED, null);
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "fetches 3 files"));
-    RecordingReply heard =
+    RecordingReply reply =
         new RecordingReply(ROOT) {
           @Override
           public void sendItem(JsonNode item) {
@@ -161,11 +162,11 @@ class FilesVerbsTest {
             sets.nextResult.complete(version(9, 7, State.PROVEN, null));
           }
         };
-    part.controlHandlers().get("files-write").handle(request(), heard);
+    part.controlHandlers().get("files-write").handle(request(), reply);
 
-    assertThat(heard.items.get(0).path("step").asText())
+    assertThat(reply.items.get(0).path("step").asText())
         .containsSubsequence("checking", "lb2", "3 files");
-    assertThat(heard.exit).isZero();
+    assertThat(reply.exit).isZero();
   }
 
   /**
@@ -176,18 +177,18 @@ class FilesVerbsTest {
   void onlyRootMayPublishFromAnotherDirectory() throws Exception {
     sets.nextResult = CompletableFuture.completedFuture(version(9, 0, State.PROVEN, null));
     String from = Files.createDirectory(dir.resolve("new")).toString();
-    for (ControlClientCredentials who : List.of(SECRETS, OPERATOR)) {
-      assertThatThrownBy(() -> ask(who, "files-write", request("from", from)))
+    for (ControlClientCredentials caller : List.of(SECRETS, OPERATOR)) {
+      assertThatThrownBy(() -> sendRequest(caller, "files-write", request("from", from)))
           .isInstanceOf(NotPermittedException.class);
     }
     assertThat(sets.receivedCalls).isEmpty();
-    assertThat(ask(ROOT, "files-write", request("from", from)).exit).isZero();
+    assertThat(sendRequest(ROOT, "files-write", request("from", from)).exit).isZero();
     assertThat(sets.receivedCalls)
         .containsExactly("publish web Optional[" + from + "]  false false");
-    RecordingReply hidden = ask(ROOT, "files-write", request("from", from + "er"));
+    RecordingReply hidden = sendRequest(ROOT, "files-write", request("from", from + "er"));
     assertThat(hidden.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(hidden.error).contains(from + "er", "/home");
-    assertThatThrownBy(() -> ask(ROOT, "files-write", request("from", "new")))
+    assertThatThrownBy(() -> sendRequest(ROOT, "files-write", request("from", "new")))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -215,21 +216,23 @@ class FilesVerbsTest {
                 sets.file("own", 0600, "b\n"),
                 sets.file("was-own", 0644, "b\n"))));
 
-    assertThat(shown(VIEWER, false)).containsExactly("all");
-    assertThat(shown(OPERATOR, false)).containsExactly("all", "group");
-    assertThat(shown(SECRETS, false)).containsExactly("all", "group");
-    assertThat(shown(ROOT, false)).containsExactly("all", "group");
-    assertThat(shown(ROOT, true)).hasSize(5);
-    for (ControlClientCredentials who : List.of(VIEWER, OPERATOR, SECRETS)) {
-      assertThatThrownBy(() -> shown(who, true)).isInstanceOf(NotPermittedException.class);
+    assertThat(pathsWithVisibleDiff(VIEWER, false)).containsExactly("all");
+    assertThat(pathsWithVisibleDiff(OPERATOR, false)).containsExactly("all", "group");
+    assertThat(pathsWithVisibleDiff(SECRETS, false)).containsExactly("all", "group");
+    assertThat(pathsWithVisibleDiff(ROOT, false)).containsExactly("all", "group");
+    assertThat(pathsWithVisibleDiff(ROOT, true)).hasSize(5);
+    for (ControlClientCredentials caller : List.of(VIEWER, OPERATOR, SECRETS)) {
+      assertThatThrownBy(() -> pathsWithVisibleDiff(caller, true))
+          .isInstanceOf(NotPermittedException.class);
     }
   }
 
-  private List<String> shown(ControlClientCredentials who, boolean reveal) throws Exception {
-    RecordingReply heard = ask(who, "files-diff", request().put("reveal", reveal));
-    assertThat(heard.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(heard.result.path("files")).hasSize(5);
-    return heard.result.path("files").findParents("lines").stream()
+  private List<String> pathsWithVisibleDiff(ControlClientCredentials caller, boolean reveal)
+      throws Exception {
+    RecordingReply reply = sendRequest(caller, "files-diff", request().put("reveal", reveal));
+    assertThat(reply.exit).isEqualTo(ExitCode.REFUSED);
+    assertThat(reply.result.path("files")).hasSize(5);
+    return reply.result.path("files").findParents("lines").stream()
         .map(file -> file.path("path").asText())
         .toList();
   }
@@ -246,7 +249,7 @@ class FilesVerbsTest {
                 sets.file("large", 0644, new byte[300 * 1024]),
                 sets.file("latin", 0644, new byte[] {(byte) 0xe4}))));
 
-    JsonNode files = ask(ROOT, "files-diff", request()).result.path("files");
+    JsonNode files = sendRequest(ROOT, "files-diff", request()).result.path("files");
 
     assertThat(files.findValuesAsText("hidden")).containsExactly("binary", "large", "binary");
     assertThat(files.findValuesAsText("change"))
@@ -266,7 +269,7 @@ class FilesVerbsTest {
     Files.writeString(sets.set.path().resolve("a"), "new\n");
     Files.writeString(sets.set.path().resolve("b"), "something else");
 
-    JsonNode files = ask(ROOT, "files-diff", request()).result.path("files");
+    JsonNode files = sendRequest(ROOT, "files-diff", request()).result.path("files");
 
     assertThat(files.path(0).path("lines").toString())
         .isEqualTo("[\"@@ line 1\",\"-old\",\"+new\"]");
@@ -278,9 +281,9 @@ class FilesVerbsTest {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "x"))));
     sets.trees.put("", new Manifest(List.of(sets.file("a", 0644, "x"))));
-    RecordingReply heard = ask(VIEWER, "files-diff", request());
-    assertThat(heard.exit).isZero();
-    assertThat(heard.result.path("result").asText()).isEqualTo("equal");
+    RecordingReply reply = sendRequest(VIEWER, "files-diff", request());
+    assertThat(reply.exit).isZero();
+    assertThat(reply.result.path("result").asText()).isEqualTo("equal");
   }
 
   @Test
@@ -295,15 +298,15 @@ class FilesVerbsTest {
     sets.trees.put(
         "9", new Manifest(List.of(sets.file("a", 0644, "2"), sets.file("b", 0600, "1"))));
 
-    assertThat(numbers("")).containsExactly("9", "8", "7");
-    assertThat(numbers("a")).containsExactly("9", "7");
-    assertThat(numbers("b")).containsExactly("8", "7");
-    assertThat(ask(VIEWER, "files-history", request("path", "c")).exit)
+    assertThat(historyVersionNumbers("")).containsExactly("9", "8", "7");
+    assertThat(historyVersionNumbers("a")).containsExactly("9", "7");
+    assertThat(historyVersionNumbers("b")).containsExactly("8", "7");
+    assertThat(sendRequest(VIEWER, "files-history", request("path", "c")).exit)
         .isEqualTo(ExitCode.NOT_FOUND);
   }
 
-  private List<String> numbers(String path) throws Exception {
-    return ask(VIEWER, "files-history", request("path", path))
+  private List<String> historyVersionNumbers(String path) throws Exception {
+    return sendRequest(VIEWER, "files-history", request("path", path))
         .result
         .path("versions")
         .findValuesAsText("number");
@@ -316,16 +319,16 @@ class FilesVerbsTest {
   @Test
   void statusSucceedsOnlyWhenAllMembersHoldCurrentVersion() throws Exception {
     sets.members = List.of(member("lb1", true, ""), member("lb2", true, ""));
-    assertThat(ask(VIEWER, "files-status", request()).exit).as("no version").isEqualTo(65);
+    assertThat(sendRequest(VIEWER, "files-status", request()).exit).as("no version").isEqualTo(65);
     sets.current = version(7, 0, State.PROVEN, null);
-    assertThat(ask(VIEWER, "files-status", request()).exit).isZero();
+    assertThat(sendRequest(VIEWER, "files-status", request()).exit).isZero();
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "its check: no"));
-    assertThat(ask(VIEWER, "files-status", request()).exit).isEqualTo(65);
+    assertThat(sendRequest(VIEWER, "files-status", request()).exit).isEqualTo(65);
     assertThat(part.statusJson().path(0).path("apart").toString()).isEqualTo("[\"lb2\"]");
     assertThat(part.statusJson().toString()).as("everybody may see it").doesNotContain("check");
 
     assertThat(sets.receivedCalls).isEmpty();
-    ask(VIEWER, "files-status", request().put("verify", true));
+    sendRequest(VIEWER, "files-status", request().put("verify", true));
     assertThat(sets.receivedCalls).containsExactly("verify web");
   }
 
@@ -358,9 +361,9 @@ class FilesVerbsTest {
   void explainsConfigurationWhenNoFileSetsExist() throws Exception {
     assertThat(NoFileSetsHandler.handlersByName())
         .containsOnlyKeys(part.controlHandlers().keySet());
-    RecordingReply heard = new RecordingReply(VIEWER);
-    NoFileSetsHandler.handlersByName().get("files-status").handle(request(), heard);
-    assertThat(heard.exit).isEqualTo(ExitCode.CONFIGURATION);
-    assertThat(heard.error).contains("ssyncd.files.sets.NAME");
+    RecordingReply reply = new RecordingReply(VIEWER);
+    NoFileSetsHandler.handlersByName().get("files-status").handle(request(), reply);
+    assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
+    assertThat(reply.error).contains("ssyncd.files.sets.NAME");
   }
 }
