@@ -9,5 +9,5 @@
     <version>1.1.0</version>
   </parent>
   <artifactId>ssyncd-pound-simulator</artifactId>
-  <description>A stand-in for Pound that speaks its session protocol and dies of what kills the real one.</description>
+  <description>A Pound simulator that speaks the session protocol and crashes on the same input as the real Pound.</description>
 </project>
