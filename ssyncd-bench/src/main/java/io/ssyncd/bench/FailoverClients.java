@@ -84,10 +84,9 @@ final class FailoverClients implements AutoCloseable {
           PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
-        String fromExpectedBackend =
-            FarmChange.backendName(FailoverCluster.backend(service, client));
+        String expectedBackend = FarmChange.backendName(FailoverCluster.backend(service, client));
         receivedResponses.add(
-            new Response(Instant.now(), response.endsWith("\r\n\r\n" + fromExpectedBackend)));
+            new Response(Instant.now(), response.endsWith("\r\n\r\n" + expectedBackend)));
       } else {
         failures.add(Instant.now() + " " + status);
       }

@@ -19,7 +19,8 @@ import java.util.function.Supplier;
 
 /**
  * Holds a member's optional services, such as file sets and datasets. Only configured services are
- * created. Close this object after the member's {@link SyncNode} and before the {@link HookRunner}.
+ * created. Close this object after the member's {@link io.ssyncd.node.SyncNode} and before the
+ * {@link HookRunner}.
  */
 final class OptionalServices implements AutoCloseable {
   private final List<ClusterService> services;

@@ -148,15 +148,15 @@ public final class PurgeCommand extends BaseCommand {
   /** Returns the total number of records, followed by the count for each farm, table or map. */
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
-    StringBuilder recordFilter = new StringBuilder();
+    StringBuilder countsByScope = new StringBuilder();
     for (ScopeCount scope : result.scopes()) {
       sum += scope.records();
-      recordFilter.append(recordFilter.isEmpty() ? ": " : ", ");
-      recordFilter.append(scope.kind()).append(' ');
-      recordFilter.append(TerminalEscaper.escape(scope.scope()));
-      recordFilter.append(' ').append(scope.records());
+      countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
+      countsByScope.append(scope.kind()).append(' ');
+      countsByScope.append(TerminalEscaper.escape(scope.scope()));
+      countsByScope.append(' ').append(scope.records());
     }
-    return sum + (sum == 1 ? " record" : " records") + recordFilter;
+    return sum + (sum == 1 ? " record" : " records") + countsByScope;
   }
 
   private static void appendNameList(StringBuilder out, List<String> names, String label) {

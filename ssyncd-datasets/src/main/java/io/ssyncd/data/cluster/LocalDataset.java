@@ -215,8 +215,9 @@ final class LocalDataset {
    * Deletes the snapshots that are older than the given complete generation and are no longer
    * listed in the catalogue.
    */
-  void prune(DatasetCatalogue catalogue, Generation complete) throws IOException {
-    Set<GenerationName> obsolete = new HashSet<>(generationsBefore(complete, disk.snapshots()));
+  void prune(DatasetCatalogue catalogue, Generation newestComplete) throws IOException {
+    Set<GenerationName> obsolete =
+        new HashSet<>(generationsBefore(newestComplete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));
     if (!obsolete.isEmpty()) {
       disk.prune(obsolete, catalogue.incrementalBases());
@@ -236,10 +237,11 @@ final class LocalDataset {
     if (diskStatus.freeBytes() >= diskStatus.totalBytes() / 100 * config.minFreePercent()) {
       return;
     }
-    Generation complete = findNewestCompleteGeneration(catalogue);
+    Generation newestComplete = findNewestCompleteGeneration(catalogue);
     List<DatasetSnapshot> held = disk.snapshots();
     List<GenerationName> prunable =
-        new ArrayList<>(complete == null ? List.of() : generationsBefore(complete, held));
+        new ArrayList<>(
+            newestComplete == null ? List.of() : generationsBefore(newestComplete, held));
     catalogue.replicas().entrySet().stream()
         .filter(copy -> reachable.test(copy.getKey()))
         .flatMap(copy -> copy.getValue().incrementalBases())
@@ -260,8 +262,8 @@ final class LocalDataset {
   }
 
   private static List<GenerationName> generationsBefore(
-      Generation complete, List<DatasetSnapshot> held) {
-    return held.subList(0, Math.max(0, held.indexOf(complete.snapshot()))).stream()
+      Generation newestComplete, List<DatasetSnapshot> held) {
+    return held.subList(0, Math.max(0, held.indexOf(newestComplete.snapshot()))).stream()
         .map(DatasetSnapshot::name)
         .toList();
   }

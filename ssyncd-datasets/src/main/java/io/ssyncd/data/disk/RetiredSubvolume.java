@@ -89,9 +89,9 @@ final class RetiredSubvolume {
   void deleteOrPreserveQuarantined(long epoch) throws IOException {
     SortedMap<Long, Path> all = new TreeMap<>();
     for (String name : BtrfsPreservedCopies.listEntryNames(copies)) {
-      Matcher snapshotTransaction = naming.matcher(name);
-      if (snapshotTransaction.matches()) {
-        all.put(Long.valueOf(snapshotTransaction.group(1)), copies.resolve(name));
+      Matcher nameMatcher = naming.matcher(name);
+      if (nameMatcher.matches()) {
+        all.put(Long.valueOf(nameMatcher.group(1)), copies.resolve(name));
       }
     }
     boolean expired = System.nanoTime() - retiredNanos >= quarantine.toNanos();

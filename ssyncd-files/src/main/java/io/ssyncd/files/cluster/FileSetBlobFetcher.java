@@ -43,7 +43,7 @@ final class FileSetBlobFetcher {
   FileSetContentStore.LoadedManifest fetchManifest(
       String set, Hash manifest, String preferredMember) throws IOException {
     if (!contents.blobs().has(manifest)) {
-      fetchBlobs(set, manifest, List.of(manifest), preferredMember, onProgress -> {});
+      fetchBlobs(set, manifest, List.of(manifest), preferredMember, progress -> {});
     }
     return contents.load(manifest);
   }

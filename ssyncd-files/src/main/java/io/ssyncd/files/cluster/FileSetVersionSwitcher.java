@@ -195,13 +195,15 @@ final class FileSetVersionSwitcher {
    */
   private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
       throws IOException {
-    Hash installed = base == 0 ? null : manifestOf(base);
-    if (installed == null) {
+    Hash baseManifestHash = base == 0 ? null : manifestOf(base);
+    if (baseManifestHash == null) {
       return base != 0;
     }
     try {
       return detector.hasDuplicate(
-          context.blobFetcher().fetchManifest(name, installed, "").manifest(), tree.read(), next);
+          context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
+          tree.read(),
+          next);
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException | RefusedException e) {

@@ -207,10 +207,10 @@ final class JournaledTreeSwitcher {
   private void recordUndoneChanges(
       SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
       throws IOException {
-    long installed = trees.base().version();
+    long installedVersion = trees.base().version();
     // The member that published the very first version has no version marker yet, but its directory
     // held that version's files. Use that version as the base of its edits.
-    boolean authored = installed == 0 && plan.preserveBase();
+    boolean authored = installedVersion == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
     Map<String, TreeEntry> unfinished = trees.unfinished().byPath();
@@ -230,14 +230,15 @@ final class JournaledTreeSwitcher {
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
-    conflictCopies.recordUndoneChanges(local, cause, installed, plan.version());
-    if (plan.version() > installed) {
+    conflictCopies.recordUndoneChanges(local, cause, installedVersion, plan.version());
+    if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
       // Skip paths that were also deleted locally and then created again, because the new file
       // supersedes the remote deletion.
       remote.keySet().removeIf(history::wasDeleted);
-      conflictCopies.recordUndoneChanges(remote, Cause.EDITED_HERE, installed, plan.version());
+      conflictCopies.recordUndoneChanges(
+          remote, Cause.EDITED_HERE, installedVersion, plan.version());
     }
     conflictCopies.sync();
   }

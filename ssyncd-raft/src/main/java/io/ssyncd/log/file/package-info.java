@@ -1,6 +1,6 @@
 /**
- * Replaces small files atomically; see {@link io.ssyncd.log.file.AtomicFile}. Not part of the
- * public API.
+ * Replaces small files atomically. Start with {@link io.ssyncd.log.file.AtomicFile}. Not part of
+ * the public API.
  */
 @NullMarked
 package io.ssyncd.log.file;

@@ -126,9 +126,9 @@ public final class Proposer implements AutoCloseable {
    * @throws LogUnavailableException if the read barrier fails or times out
    */
   public void awaitReadBarrier() throws LogUnavailableException, InterruptedException {
-    long timeout = tuning.barrierTimeout().toMillis();
+    long timeoutMs = tuning.barrierTimeout().toMillis();
     try {
-      long unused = raft.barrier().get(timeout, TimeUnit.MILLISECONDS);
+      long unused = raft.barrier().get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException | CancellationException e) {
       throw new LogUnavailableException(
           "This member could not confirm that its replica is up to date: "
@@ -137,7 +137,9 @@ public final class Proposer implements AutoCloseable {
           e);
     } catch (TimeoutException e) {
       throw new LogUnavailableException(
-          "This member could not confirm within " + timeout + " ms that its replica is up to date.",
+          "This member could not confirm within "
+              + timeoutMs
+              + " ms that its replica is up to date.",
           e);
     }
   }

@@ -103,11 +103,12 @@ final class ReplicaComparison {
               scope, ScopeBuckets.countFor(Math.max(firstSide.records(), secondSide.records())));
         }
       }
-      List<String> metadata =
+      List<String> metadataDifferences =
           one.metadata().equals(two.metadata())
               ? List.of()
               : List.of(first + ": " + one.metadata(), second + ": " + two.metadata());
-      return new TableDiff(first, second, one.index(), scopes, records, truncated, metadata);
+      return new TableDiff(
+          first, second, one.index(), scopes, records, truncated, metadataDifferences);
     } catch (IOException | MalformedEntryException | IllegalArgumentException e) {
       throw new LogUnavailableException(
           "A member's response to the comparison request cannot be decoded: " + e, e);

@@ -93,14 +93,14 @@ public record HandoverPrecheck(
             .without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
     subjects.replaceAll(
-        (subject, targetReadiness) -> {
-          if (targetReadiness.impact() != Readiness.Impact.OUTAGE) {
-            return targetReadiness;
+        (subject, subjectReadiness) -> {
+          if (subjectReadiness.impact() != Readiness.Impact.OUTAGE) {
+            return subjectReadiness;
           }
           if (vipFollowsLeader) {
-            return Readiness.unavailable(targetReadiness.reason());
+            return Readiness.unavailable(subjectReadiness.reason());
           }
-          return readiness.reported() ? targetReadiness : targetReadiness.asDeliberate();
+          return readiness.reported() ? subjectReadiness : subjectReadiness.asDeliberate();
         });
     return MemberReadiness.of(subjects);
   }

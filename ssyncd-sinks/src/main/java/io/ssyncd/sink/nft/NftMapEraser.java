@@ -56,12 +56,12 @@ final class NftMapEraser {
    */
   SortedMap<Scope, Integer> clear(Collection<MapShape> all)
       throws IOException, InterruptedException, FencedException {
-    SortedMap<Scope, Integer> removed = new TreeMap<>();
+    SortedMap<Scope, Integer> removedByScope = new TreeMap<>();
     ScopeFailures failures = new ScopeFailures("map", "emptied");
     for (MapShape map : all) {
       try {
         int count = clearMap(map);
-        removed.put(new Scope(Kind.NFT, map.name()), count);
+        removedByScope.put(new Scope(Kind.NFT, map.name()), count);
         log.info("Cleared the nftables map {}: removed {} elements.", map.name(), count);
       } catch (NoSuchFileException e) {
         log.info("The nftables map {} disappeared before it could be cleared.", map.name());
@@ -70,7 +70,7 @@ final class NftMapEraser {
       }
     }
     failures.throwIfAny();
-    return removed;
+    return removedByScope;
   }
 
   private int clearMap(MapShape map) throws IOException, InterruptedException, FencedException {

@@ -87,10 +87,10 @@ final class NftMapRegistry {
    * NftSource#has}.
    */
   boolean isElementKnown(MapShape map, Bytes key) {
-    NftMapTracker tracked = trackers.get(map.name());
-    return tracked != null
-        && tracked.shape().identity().equals(map.identity())
-        && tracked.isElementKnown(key);
+    NftMapTracker tracker = trackers.get(map.name());
+    return tracker != null
+        && tracker.shape().identity().equals(map.identity())
+        && tracker.isElementKnown(key);
   }
 
   /**

@@ -15,8 +15,8 @@ final class EventStreamCheck {
   private int consecutiveFailures;
   private long nextCheckNanos;
 
-  EventStreamCheck(PoundLinkConfig.BackOff backoff) {
-    this.backoff = backoff.newBackoff();
+  EventStreamCheck(PoundLinkConfig.BackOff backoffConfig) {
+    this.backoff = backoffConfig.newBackoff();
   }
 
   /**

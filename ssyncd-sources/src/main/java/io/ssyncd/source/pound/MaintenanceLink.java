@@ -211,10 +211,10 @@ public final class MaintenanceLink {
             + " limit are lost at a failover.");
   }
 
-  private void recordFailure(String encodedOverrides, IOException e) {
+  private void recordFailure(String problem, IOException e) {
     Warning now =
         WarningCatalogue.MAINTENANCE_UNKNOWN.with(
-            "Farm " + link.config().farm() + ": " + encodedOverrides + ": " + e.getMessage());
+            "Farm " + link.config().farm() + ": " + problem + ": " + e.getMessage());
     if (!now.equals(failure)) {
       log.warn(now.text());
     }

@@ -101,12 +101,10 @@ public final class PoundFarm {
    * operators do not.
    */
   private static String withoutBlanksAndQuotes(String name) {
-    String sessionRelevantText = name.strip();
-    return sessionRelevantText.length() > 2
-            && sessionRelevantText.startsWith("\"")
-            && sessionRelevantText.endsWith("\"")
-        ? sessionRelevantText.substring(1, sessionRelevantText.length() - 1)
-        : sessionRelevantText;
+    String stripped = name.strip();
+    return stripped.length() > 2 && stripped.startsWith("\"") && stripped.endsWith("\"")
+        ? stripped.substring(1, stripped.length() - 1)
+        : stripped;
   }
 
   /** Returns the parsed listeners, services and backends. */

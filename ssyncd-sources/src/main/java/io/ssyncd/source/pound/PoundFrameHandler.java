@@ -37,8 +37,8 @@ final class PoundFrameHandler {
   }
 
   /** Sets the single listener for session events, replacing any previous listener. */
-  void setListener(PoundLinkListener callback) {
-    listener = callback;
+  void setListener(PoundLinkListener newListener) {
+    listener = newListener;
   }
 
   /** Sets the single callback for sessions that Pound has deleted. The callback must not block. */

@@ -231,9 +231,9 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Sets the single listener for link events, replacing any previous listener. */
-  void setListener(PoundLinkListener callback) {
-    listener = callback;
-    frames.setListener(callback);
+  void setListener(PoundLinkListener newListener) {
+    listener = newListener;
+    frames.setListener(newListener);
   }
 
   /** Returns the current status of the link. Never blocks. */

@@ -178,14 +178,14 @@ final class PoundPendingDeletions {
 
   /** Returns the keys of the deletions that were reported, but are not known to be committed. */
   List<HttpKey> unconfirmedKeys() {
-    List<HttpKey> reported = new ArrayList<>();
+    List<HttpKey> reportedKeys = new ArrayList<>();
     pending.forEach(
         (key, entry) -> {
           if (entry.reported) {
-            reported.add(key);
+            reportedKeys.add(key);
           }
         });
-    return reported;
+    return reportedKeys;
   }
 
   /** Removes a reported deletion once the session is gone from the replicated state. */

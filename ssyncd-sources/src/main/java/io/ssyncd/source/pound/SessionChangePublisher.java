@@ -298,18 +298,18 @@ final class SessionChangePublisher {
   boolean moveToNewKey(
       HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated) {
     Mirrored mirrored = link.mirror().find(local.key());
-    HttpSession publishedCount = mirrored == null ? null : mirrored.lastReplicated();
+    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastReplicated();
     HttpSession newest =
-        publishedCount != null && isNewer(publishedCount, local)
-            ? keyScheme.toReplicatedSession(publishedCount).orElse(to)
+        lastReplicated != null && isNewer(lastReplicated, local)
+            ? keyScheme.toReplicatedSession(lastReplicated).orElse(to)
             : to;
     boolean done = alreadyReplicated || delayedDeletes.isReported(local.key());
     return (done || offer(new Mutation.Put(newest))) && offer(new Mutation.Delete(from.key()));
   }
 
-  private static boolean isNewer(HttpSession publishedCount, HttpSession local) {
-    long ahead = publishedCount.lastAccessMs() - local.lastAccessMs();
-    return ahead > 0 || ahead == 0 && publishedCount.backend() != local.backend();
+  private static boolean isNewer(HttpSession lastReplicated, HttpSession local) {
+    long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
+    return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();
   }
 
   private void publishSession(Mirrored session) {
@@ -332,9 +332,9 @@ final class SessionChangePublisher {
     } else {
       keyScheme
           .toReplicatedKey(key)
-          .filter(replicatedForm -> offer(new Mutation.Delete(replicatedForm)))
+          .filter(replicatedKey -> offer(new Mutation.Delete(replicatedKey)))
           .ifPresentOrElse(
-              replicatedForm -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
+              replicatedKey -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
     }
   }
 

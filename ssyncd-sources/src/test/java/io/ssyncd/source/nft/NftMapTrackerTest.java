@@ -97,12 +97,12 @@ class NftMapTrackerTest {
   @Test
   void refreshesAreThrottledAndTheFinalExpiryIsReportedWhenIdle() {
     poll(ONE, LIFE);
-    int reported = 0;
+    int reportedCount = 0;
     for (int second = 0; second < 60; second++) {
       steadyMs += 1_000;
-      reported += poll(ONE, LIFE).size();
+      reportedCount += poll(ONE, LIFE).size();
     }
-    assertThat(reported).isBetween(4, 5);
+    assertThat(reportedCount).isBetween(4, 5);
 
     steadyMs += 3_000;
     poll(ONE, LIFE - 500); // the last packet arrived 0.5 s ago

@@ -164,10 +164,10 @@ class HostileBytesTest {
 
   @Test
   void rejectsFarmNameOf200Characters() {
-    var response = leader.runCtl("start", "http", "f".repeat(200));
+    var result = leader.runCtl("start", "http", "f".repeat(200));
 
-    assertThat(response.exit()).isEqualTo(64);
-    assertThat(response.err()).containsPattern("1 to 26 .* 200");
+    assertThat(result.exit()).isEqualTo(64);
+    assertThat(result.err()).containsPattern("1 to 26 .* 200");
   }
 
   @Test

@@ -62,13 +62,12 @@ public final class ConfigurationTracker {
    * Returns the Raft configuration for a new cluster, in which all configured members are voters.
    */
   public Configuration initialConfiguration() {
-    Instant current = Instant.now();
+    Instant now = Instant.now();
     Set<RaftMember> members =
         config.members().keySet().stream()
-            .map(
-                name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, current))
+            .map(name -> new DefaultRaftMember(MemberId.from(name), RaftMember.Type.ACTIVE, now))
             .collect(Collectors.toSet());
-    return new Configuration(0, 0, current.toEpochMilli(), members);
+    return new Configuration(0, 0, now.toEpochMilli(), members);
   }
 
   public void adopt(Configuration configuration) {

@@ -215,12 +215,12 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         4);
   }
 
-  private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse reason) {
+  private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {
     refused = true;
-    rejectedPeerLog.warn(context.channel(), reason.text());
+    rejectedPeerLog.warn(context.channel(), rejection.text());
     var unused =
         context
-            .writeAndFlush(reason.encode(context.alloc()))
+            .writeAndFlush(rejection.encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }
 

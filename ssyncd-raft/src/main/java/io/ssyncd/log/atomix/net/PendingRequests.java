@@ -57,8 +57,8 @@ final class PendingRequests {
     }
   }
 
-  void failAll(Function<PendingRequest, Throwable> cause) {
-    pending.values().forEach(request -> fail(request, cause.apply(request)));
+  void failAll(Function<PendingRequest, Throwable> causeForRequest) {
+    pending.values().forEach(request -> fail(request, causeForRequest.apply(request)));
   }
 
   /**
