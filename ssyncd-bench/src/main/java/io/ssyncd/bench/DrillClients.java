@@ -93,14 +93,14 @@ final class DrillClients {
     return CLIENTS_PER_SERVICE * change.before().listeners().get(0).services().size();
   }
 
-  /** Returns the number of clients of the farm. */
+  /** Returns the number of clients that send requests to the Pound farm of the given test case. */
   long clientCount(FarmChange change) {
     return reached.keySet().stream().filter(client -> client.change().equals(change)).count();
   }
 
   /**
-   * Returns the number of the farm's clients that may change backends, because the configuration
-   * change does not preserve their first backend.
+   * Returns how many clients of the test case's farm may legitimately move to another backend,
+   * because the pound.cfg change under test does not preserve the backend that they reached first.
    */
   long countAllowedToMove(FarmChange change) {
     return first.entrySet().stream()

@@ -71,12 +71,16 @@ final class EtcdPutClient implements AutoCloseable {
           (byte) 0x83, (byte) 0x86, 0x04
         });
     writeHpackString(to, "/etcdserverpb.KV/Put");
-    to.write(0x01); // 0x01 is the HPACK static table index of the header name ":authority".
+    // The byte 0x01 selects the header ":authority" from the HPACK static table. The header's value
+    // follows.
+    to.write(0x01);
     writeHpackString(to, authority);
     to.writeBytes(
         new byte[] {
+          // The bytes 0x0f 0x10 select the header "content-type" from the HPACK static table. The
+          // header's value follows.
           0x0f, 0x10
-        }); // 0x0f 0x10 encodes the HPACK static table index of the header name "content-type".
+        });
     writeHpackString(to, "application/grpc");
     to.write(0x00);
     writeHpackString(to, "te");

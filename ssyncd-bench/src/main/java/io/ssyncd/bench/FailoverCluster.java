@@ -211,8 +211,9 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Returns whether the standby has replicated all sessions. If its release writes sessions to
-   * Pound while it is a follower, that write must also be complete and verified.
+   * Returns whether the standby has replicated all sessions. If the standby's ssyncd version writes
+   * sessions to the local Pound continuously, those writes must also have caught up and been
+   * verified.
    */
   private boolean isStandbyInSync(DaemonMember standby) {
     return standby

@@ -25,8 +25,9 @@ final class FileSetInitialSyncBenchmark {
   private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
 
   /**
-   * The duration of the warm-up and of the baseline run without file replication. It is about as
-   * long as the run with file replication, because a p99 depends on the run's length.
+   * The duration of the warm-up, and of the baseline latency measurement without file replication.
+   * The value roughly matches the time that replicating the files takes, because p99 latencies are
+   * comparable only between runs of similar length.
    */
   private static final int SECONDS = 20;
 

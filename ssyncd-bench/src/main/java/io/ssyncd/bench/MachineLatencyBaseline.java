@@ -77,7 +77,8 @@ final class MachineLatencyBaseline {
         socket.getOutputStream().write(read);
       }
     } catch (IOException closed) {
-      // The client thread also sees the closed connection and reports the error.
+      // The echo thread can ignore the I/O error, because the measuring thread also sees the closed
+      // connection and reports it.
       return;
     }
   }

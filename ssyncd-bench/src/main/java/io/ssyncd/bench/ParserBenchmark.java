@@ -38,7 +38,10 @@ public class ParserBenchmark {
 
   private static final int CHUNK_BYTES = 4096;
 
-  /** The kernel's tick counter six days after boot, at 250 Hz. */
+  /**
+   * The base of the generated timestamps: the kernel's tick counter (jiffies) six days after boot,
+   * at 250 Hz.
+   */
   private static final long JIFFIES = 4_424_667_296L;
 
   /** The number of packet timestamps in each row. */

@@ -34,7 +34,10 @@ import org.awaitility.core.ConditionTimeoutException;
 public final class PoundDrill {
   private static final String WITNESS = "witness";
 
-  /** The value in keepalived's track file on a leader whose Pounds hold all sessions. */
+  /**
+   * The value that ssyncd writes to keepalived's track file once the member is the leader and has
+   * written all sessions to its Pound processes.
+   */
   private static final int READY_TRACK_VALUE = 100;
 
   private static final int FIRST_PORT = 81;

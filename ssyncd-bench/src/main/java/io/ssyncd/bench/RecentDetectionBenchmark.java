@@ -64,8 +64,9 @@ final class RecentDetectionBenchmark {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
           nanos[i] = measureDetectionNanos(network, intake, i + 1);
-          // Subtract the packet's transit time, which ssyncd does not influence. It is accurate to
-          // one kernel tick.
+          // Subtract the time from sending the packet until the kernel recorded it in xt_recent,
+          // because ssyncd does not influence that time. The kernel's timestamp is accurate to one
+          // tick.
           long transitMs = kernelLastSeenMs(intake, i + 1) - wall;
           after[i] = Math.max(0, nanos[i] - TimeUnit.MILLISECONDS.toNanos(Math.max(0, transitMs)));
         }

@@ -125,8 +125,9 @@ public final class RecentSinkRates {
    * rate.
    */
   private Rate measureWrite() throws IOException, InterruptedException {
-    // Sleep so that the new timestamps count as newer than those of the previous write, despite the
-    // kernel tick length and the comparison tolerance.
+    // Wait so that this round's timestamps are clearly later than the previous round's. Timestamps
+    // are rounded to kernel ticks and compared with a tolerance, so closer ones would not count as
+    // newer.
     TimeUnit.MILLISECONDS.sleep(25);
     cluster = new TableIntake();
     long now = System.currentTimeMillis();

@@ -73,7 +73,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // A new rate command cancels the previous one, which stops the simulator's session load.
+    // Stop the Pound simulator from creating sessions: a new "rate" command cancels the one that is
+    // running.
     pound.command("rate 1 1 end");
     pound.command("wait");
     for (WatchStream stream : streams) {

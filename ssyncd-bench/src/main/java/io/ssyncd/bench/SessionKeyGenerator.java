@@ -7,7 +7,10 @@ package io.ssyncd.bench;
  * @param prefix the part of the key before the number
  */
 record SessionKeyGenerator(String prefix) {
-  /** The length of a key with a six-digit number. Most keys in a benchmark have that length. */
+  /**
+   * The total length, in characters, of a generated key whose numeric suffix has six digits, as
+   * most keys in a benchmark do.
+   */
   static final int LENGTH = 32;
 
   /**

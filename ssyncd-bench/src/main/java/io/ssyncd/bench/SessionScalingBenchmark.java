@@ -27,7 +27,10 @@ final class SessionScalingBenchmark {
 
   private static final double MB = 1 << 20;
 
-  /** An address that no client has, so that purging it deletes no record. */
+  /**
+   * The client address to pass to the {@code purge} command, which this benchmark uses only to
+   * trigger a Raft snapshot. No client has this address, so no record is deleted.
+   */
   private static final String UNUSED_ADDRESS = "192.0.2.1";
 
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
@@ -154,8 +157,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. The other follower
-   * was killed earlier, which may have stopped its Pound from sending session events.
+   * Returns whether at least one follower's Pound holds all replicated sessions. One follower
+   * suffices, because the benchmark has killed and restarted the second follower's daemon, after
+   * which its Pound may have stopped sending session events.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

@@ -41,9 +41,11 @@ import org.openjdk.jmh.annotations.Warmup;
 /**
  * Benchmarks the log entry codec and the replicated state ({@link SessionTable}) with 100,000
  * records, without a Raft log. The records are sessions with 32-byte keys. In the mixed variant,
- * every other record is an xt_recent entry with {@value #STAMPS} timestamps. The first four
- * benchmarks report the time per mutation, in batches of {@value #BATCH}. The others report the
- * time for all records.
+ * half of the records are xt_recent entries with {@value #STAMPS} timestamps each.
+ *
+ * <p>The benchmarks that encode, decode or apply log entries report the time per mutation, in
+ * batches of {@value #BATCH}. The digest, iteration and snapshot benchmarks report the time for all
+ * records.
  */
 @State(org.openjdk.jmh.annotations.Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)

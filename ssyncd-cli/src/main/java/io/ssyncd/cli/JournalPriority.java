@@ -37,7 +37,7 @@ public final class JournalPriority extends ClassicConverter {
       Map<String, Object> ids = Files.readAttributes(stream, "unix:dev,ino");
       return journalStream.equals(ids.get("dev") + ":" + ids.get("ino"));
     } catch (IOException e) {
-      // Logback is still starting, so this cannot go to the log.
+      // Report the error on standard error, because Logback is still starting and cannot log yet.
       System.err.println(
           "ssyncd: Cannot mark log lines with their severity for the systemd journal: " + e);
       return false;

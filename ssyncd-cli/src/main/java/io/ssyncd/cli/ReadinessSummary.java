@@ -17,7 +17,10 @@ public final class ReadinessSummary {
 
   private ReadinessSummary() {}
 
-  /** Returns whether the daemon reports readiness. Release 1.0.0 does not. */
+  /**
+   * Returns whether the status says how ready the members are to take over after a failover. A
+   * daemon of ssyncd 1.0.0 does not report this.
+   */
   public static boolean isReported(ClusterView status) {
     return status.members().stream().anyMatch(MemberView::hasReadiness);
   }
@@ -62,8 +65,9 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Ranks a readiness problem by its impact on a failover; higher is worse. An unknown impact,
-   * which a later release may report, ranks the same as a loss of replicated state.
+   * Ranks a problem of a member by how badly it would affect a failover to that member; higher is
+   * worse. An unknown impact, which a newer ssyncd version may report, ranks the same as a loss of
+   * replicated state.
    */
   private static int impactRank(ComponentReadiness subject) {
     return switch (subject.impact()) {
@@ -76,8 +80,9 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns one line for each negative effect of a failover that does not raise a warning, such as
-   * one that the configuration causes deliberately.
+   * Returns one sentence for each known drawback of a failover to a member, such as a delay, for
+   * which the daemon raises no warning. An example is a drawback that the operator's configuration
+   * causes deliberately.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();
@@ -103,7 +108,8 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns the impact of a readiness problem as a verb phrase that completes "A failover would".
+   * Describes how a component's problem would affect a failover. The result completes the sentence
+   * "A failover would ...", for example with "be delayed".
    */
   public static String describeImpact(ComponentReadiness subject) {
     String name = subject.componentName();

@@ -45,7 +45,8 @@ public final class SessionLocationText {
   }
 
   /**
-   * Returns the session's backend, with a note if this host has the service but not that backend.
+   * Returns the session's backend as text. Appends "(not on this host)" if the local Pound has the
+   * session's service but lacks that backend.
    */
   public static String backendLabelWithAvailability(RecordView session) {
     return backendLabel(session)

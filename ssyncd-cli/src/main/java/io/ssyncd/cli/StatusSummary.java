@@ -107,7 +107,10 @@ public final class StatusSummary {
         + (inMaintenance > 0 ? "; " + inMaintenance + " in maintenance mode" : "");
   }
 
-  /** Returns how many more members may fail while a quorum and one balancer remain. */
+  /**
+   * Returns how many more members may fail before the cluster loses its quorum or has no load
+   * balancer left to serve clients.
+   */
   public static long tolerableFailures(ClusterView status) {
     long serving = members(status).filter(m -> m.reachable() && !m.witness()).count();
     return Math.min(
@@ -132,8 +135,9 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members in maintenance mode, using their maintenance warnings. A warning
-   * from release 1.0.0 does not name its member, so it is always counted.
+   * Counts the reachable members in maintenance mode; each such member raises one warning in the
+   * status. A warning from ssyncd 1.0.0 does not name the member, so it is counted without checking
+   * reachability.
    */
   private static long countInMaintenance(ClusterView status) {
     return warnings(status, WarningCatalogue.OUT_OF_SERVICE)

@@ -71,14 +71,16 @@ public final class Main implements Runnable, CliContext.Provider {
       usageHelp = true,
       scope = ScopeType.INHERIT,
       description = "Show this help, with examples.")
-  @SuppressWarnings("UnusedVariable") // Picocli handles this option itself.
+  // No code reads this field, because picocli itself prints the help for --help.
+  @SuppressWarnings("UnusedVariable")
   private boolean help;
 
   @Option(
       names = {"-V", "--version"},
       versionHelp = true,
       description = "Print the version.")
-  @SuppressWarnings("UnusedVariable") // Picocli handles this option itself.
+  // No code reads this field, because picocli itself prints the version for --version.
+  @SuppressWarnings("UnusedVariable")
   private boolean version;
 
   @Spec private CommandSpec spec = CommandSpec.create();
@@ -146,7 +148,8 @@ public final class Main implements Runnable, CliContext.Provider {
     CommandLine line = new CommandLine(this);
     commandClasses.forEach(line::addSubcommand);
     line.setCaseInsensitiveEnumValuesAllowed(true);
-    // Expanding @FILE arguments would let a sudo user read any file through the error messages.
+    // Disable picocli's expansion of @FILE arguments. A user who may run ssyncdctl through sudo
+    // could otherwise read any file from the error messages.
     line.setExpandAtFiles(false);
     line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
@@ -154,7 +157,7 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
       GroupedCommandListRenderer.install(
-          line); // The grouped command list is needed only when several commands are loaded.
+          line); // Group the command list in the help output only if several commands were loaded.
     }
     configureExitCodes(line);
     return line;

@@ -14,9 +14,10 @@ import java.util.function.Predicate;
  */
 record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
   /**
-   * Matches the configuration keys that can change without reopening a connection to Pound or the
-   * kernel: {@code enabled}, and the {@code materialise} keys, which control a standby's continuous
-   * writes.
+   * Matches the configuration keys that a reload can apply without reopening a connection to Pound
+   * or the kernel. These are {@code enabled}, {@code materialise} and {@code materialise-interval}.
+   * The last two control how a standby continuously writes replicated records to its own Pound or
+   * kernel.
    */
   private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 

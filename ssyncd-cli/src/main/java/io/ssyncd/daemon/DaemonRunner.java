@@ -139,8 +139,9 @@ final class DaemonRunner {
           registerFileSetReloads(reload, sets);
         }
       }
-      // Rename the process only after startup. Otherwise keepalived could mistake a --check run for
-      // a daemon, or trust a stale track file from the previous daemon.
+      // Rename the process to "ssyncd" only after the member has started, because keepalived
+      // detects the daemon by that name. An earlier rename could make keepalived mistake "ssyncd
+      // --check" for a running daemon, or trust the stale track file of the previous daemon.
       if (setsProcessName) {
         ProcessName.set("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
@@ -168,8 +169,8 @@ final class DaemonRunner {
       systemd.setStatusSupplier(SystemdStatusSupplier.of(node));
       CompletableFuture<String> halted = node.halted();
       Object unused = CompletableFuture.anyOf(exitCode, halted).get();
-      // Check the disk before closing resources, because space may have been freed by the time they
-      // are closed.
+      // Check the free disk space before the member is closed. Space may be freed during the
+      // shutdown, which would hide that a full disk caused the stop.
       boolean low = disk.isBelowRestartThreshold();
       if (exitCode.isDone() || !low) {
         systemd.notifyStopping();
@@ -207,8 +208,8 @@ final class DaemonRunner {
       reload.register(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
-            // A member that does not replicate this file set has nothing to apply, and needs no
-            // restart.
+            // Apply the new settings only if this member replicates the file set. Any other member
+            // ignores the change and needs no restart.
             if (replicatedHere) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }
@@ -308,8 +309,8 @@ final class DaemonRunner {
    * resources.
    */
   private void stopOnSignal(CompletableFuture<Void> stopped) {
-    // Wait even if a quit is already in progress, because Pound stops sending session events after
-    // an abrupt disconnect.
+    // Wait for the orderly shutdown even if "ssyncdctl quit" has already begun it. An earlier JVM
+    // exit would disconnect abruptly from Pound, which then stops sending session events.
     requestStop();
     stopped.join();
   }

@@ -45,8 +45,9 @@ final class DiskSpaceWait {
   }
 
   /**
-   * Returns whether low disk space probably caused the member to stop. Uses the higher restart
-   * threshold, because some space may have been freed since.
+   * Returns whether the free disk space is below the amount needed for a restart, in which case a
+   * full disk probably stopped the member. That amount is 25% above the configured minimum, so the
+   * result holds even if a little space was freed after the stop.
    */
   boolean isBelowRestartThreshold() {
     return freeBytes() < restartThresholdBytes;

@@ -168,8 +168,9 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /**
-   * Adds a file that is created at run time, and its directory, because any user who can write to
-   * the directory could create the file first.
+   * Adds a file that is created at run time to the paths whose permissions are checked. Also adds
+   * the file's directory, because any user who can write to the directory could create the file
+   * first.
    */
   private static void addFileAndDirectory(Map<String, Object> files, String name, Path file) {
     files.put(name, file);

@@ -137,8 +137,9 @@ public final class Main implements Callable<Integer> {
     CommandLine line = new CommandLine(new Main());
     line.addSubcommand(new DemoCommand());
     line.addSubcommand(new TlsCommand());
-    line.setExpandAtFiles(
-        false); // Expanding @FILE arguments could expose a file's content in error messages.
+    // Disable picocli's expansion of @FILE arguments, which could expose a file's content in error
+    // messages.
+    line.setExpandAtFiles(false);
     line.setParameterExceptionHandler(new UsageErrorHandler());
     configureUsageExitCode(line);
     line.getHelpSectionMap()
@@ -229,9 +230,9 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Prints the result of {@code --check} for a valid configuration file. A check that could not run
-   * is printed as a note and leaves the "is fine" line unchanged, because scripts may match that
-   * line.
+   * Prints the result of {@code --check} for a valid configuration file: any warnings, then a
+   * verdict such as "lb1 is fine". A check that could not run is printed as a note and does not
+   * change the verdict, because scripts may match the verdict's text.
    */
   private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);
@@ -260,8 +261,8 @@ public final class Main implements Callable<Integer> {
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, file);
-    // Pair mode has no configuration file and takes its addresses from the host's interfaces, so
-    // the setup check is skipped.
+    // Skip the check of the settings against this host in pair mode (two members without a
+    // configuration file), because that mode takes its addresses from the host's own interfaces.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : warnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
@@ -285,9 +286,9 @@ public final class Main implements Callable<Integer> {
   private static int reportStartFailure(int exit, String reason) {
     log().error("{}", reason);
     if (BackgroundLauncher.isDaemon()) {
-      printError(
-          "ssyncd: "
-              + reason); // The parent process of "ssyncd -d" shows this message to the operator.
+      // With "ssyncd -d", also write the reason to standard error, which the launching process
+      // shows to the operator.
+      printError("ssyncd: " + reason);
     }
     return exit;
   }

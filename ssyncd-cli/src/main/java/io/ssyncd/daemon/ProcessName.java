@@ -68,7 +68,9 @@ public final class ProcessName {
     }
     try {
       if (Files.isSymbolicLink(link)) {
-        Files.delete(link); // Never execute an existing link, because its target is untrusted.
+        // Delete an existing symbolic link instead of executing it, because its target is
+        // untrusted.
+        Files.delete(link);
       }
       Files.createSymbolicLink(link, Path.of("/bin/cat"));
       // The cat process blocks on its input pipe, and exits when this process dies and the pipe

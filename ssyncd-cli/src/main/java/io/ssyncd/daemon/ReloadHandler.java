@@ -74,9 +74,10 @@ public final class ReloadHandler implements ControlHandler {
   }
 
   /**
-   * Registers the component that applies certain keys. Must be called before the first request.
+   * Registers a component that applies reloaded values of the configuration keys that match a
+   * pattern. Must be called before the first reload request.
    *
-   * @param keys a regular expression that matches the component's keys
+   * @param keys a regular expression that matches the component's configuration keys
    */
   ReloadHandler register(String keys, Reloadable component) {
     components.put(Pattern.compile(keys), component);

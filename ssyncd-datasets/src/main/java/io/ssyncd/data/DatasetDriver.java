@@ -106,9 +106,10 @@ public interface DatasetDriver {
   void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
   /**
-   * Destroys the snapshots of obsolete generations, or the snapshot that {@link #takeSnapshot} has
-   * just found equal to its base. Any other snapshot in {@code obsolete} becomes a preserved copy
-   * instead of being destroyed. Snapshots that a preserved copy depends on stay.
+   * Removes the given snapshots from replication. A snapshot is destroyed only if a later snapshot
+   * supersedes it, or if {@link #takeSnapshot} has just found it identical to its base. Otherwise
+   * the snapshot becomes a preserved copy, which is kept until an operator drops it. Snapshots on
+   * which a preserved copy depends are not destroyed.
    *
    * @param bases the snapshots at which other members' incremental transfers start; they stay
    *     usable as bookmarks if the file system supports that

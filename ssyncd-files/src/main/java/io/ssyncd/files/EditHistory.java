@@ -46,8 +46,9 @@ public final class EditHistory {
   }
 
   /**
-   * Discards a path's history up to its content in the base version. A later version that reverts
-   * to older content is a new change.
+   * Discards the remembered contents of a path up to and including the content that the installed
+   * (base) version has. If a later version reverts the file to one of the discarded contents, that
+   * then counts as a new change.
    */
   private static void forgetUpTo(Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
     for (int at = seen.size() - 1; at >= 0; at--) {
@@ -64,8 +65,8 @@ public final class EditHistory {
   }
 
   /**
-   * Returns whether the entry's path has had the entry's content on this member since the base
-   * version.
+   * Returns whether the local file at the entry's path had the same content as the entry at some
+   * time since the base version was installed.
    */
   boolean contains(TreeEntry entry) {
     return historyByPath.getOrDefault(entry.path(), List.of()).stream()

@@ -34,7 +34,8 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // Every JDK provides SHA-256.
+      // The catch block is unreachable, because every JDK provides SHA-256.
+      throw new IllegalStateException(e);
     }
   }
 

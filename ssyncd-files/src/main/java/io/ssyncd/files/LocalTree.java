@@ -53,16 +53,16 @@ public interface LocalTree extends AutoCloseable {
   boolean isSettled();
 
   /**
-   * Returns the paths whose local state the last scan left out, such as files that are still being
-   * written. Never blocks; any thread may call this method.
+   * Returns the paths whose local changes the last scan excluded from replication, such as files
+   * that are still being written. Never blocks; any thread may call this method.
    */
   default List<WithheldPath> withheldPaths() {
     return List.of();
   }
 
   /**
-   * Returns the paths whose local state was left out when the directory was last prepared for
-   * publishing by {@link #prepareForPublishing(Manifest, boolean)}.
+   * Returns the paths whose local changes the last call of {@link #prepareForPublishing(Manifest,
+   * boolean)} left out of the new version.
    */
   default List<WithheldPath> omittedPaths() {
     return List.of();
@@ -170,9 +170,10 @@ public interface LocalTree extends AutoCloseable {
   List<DisplacedEdit> displacedEdits() throws IOException;
 
   /**
-   * Deletes the conflict copies whose content appears at the same path in the given successfully
-   * rolled-out version. A copy stays if that version is older than the one on which the edit was
-   * based, because the edit may have been a deliberate revert.
+   * Deletes the conflict copies (backups of overwritten local edits) that are no longer needed,
+   * because the given successfully rolled-out version has the same content at the same path. A copy
+   * stays if the given version is older than the version that was edited, because the edit may have
+   * been a deliberate revert.
    *
    * @return false if a copy is still open for writing, so that the call must be repeated
    */
@@ -208,9 +209,10 @@ public interface LocalTree extends AutoCloseable {
   long liveVersion();
 
   /**
-   * Returns the directories of conflict copies, newest first. There is one for each version that
-   * overwrote local edits. The oldest are pruned beyond the number of retained versions, unless
-   * they hold a copy that {@link #displacedEdits} lists.
+   * Returns the directories that hold backups of overwritten local edits (conflict copies), newest
+   * first. Each version that overwrote local edits has one directory. Only as many directories as
+   * versions are retained, except that a directory stays while {@link #displacedEdits} lists one of
+   * its copies.
    */
   List<Path> conflictDirectories();
 

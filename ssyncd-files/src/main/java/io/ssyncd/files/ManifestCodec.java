@@ -76,8 +76,9 @@ public final class ManifestCodec {
       }
       out.flush();
     } catch (IOException e) {
-      throw new UncheckedIOException(
-          e); // This happens only if a string is far longer than the path length limit.
+      // Encoding fails only if a string is too long for writeUTF, which is far beyond the path
+      // length limit.
+      throw new UncheckedIOException(e);
     }
   }
 

@@ -37,7 +37,9 @@ final class NativeSha256 extends MessageDigest {
       Crypto crypto = LibraryLoader.create(Crypto.class).load("crypto");
       return crypto.SHA256_Init(new byte[CONTEXT_BYTES]) == 1 ? crypto : null;
     } catch (LinkageError e) {
-      return null; // libcrypto is not installed, or no longer exports these functions.
+      // A LinkageError means that OpenSSL's libcrypto is not installed, or no longer exports the
+      // SHA256 functions.
+      return null;
     }
   }
 

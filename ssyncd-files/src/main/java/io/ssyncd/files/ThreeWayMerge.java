@@ -81,15 +81,16 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // Both members created this path. If their contents are equal, also remove the group and
-      // other permissions that the local mode lacks. If the contents differ, ignore the local mode,
-      // because it was chosen for the local content.
+      // The local directory and the incoming version both created this path. If the contents are
+      // equal, use the incoming mode without the group and other permissions that the local file
+      // lacks. If the contents differ, the content that wins keeps its own mode.
       return hasSameContent(local, incoming)
           ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
-    // Take owner, group and mode from one side, because a mixture could grant access that neither
-    // side granted. Local content that is kept also keeps the permissions that its author chose.
+    // Take owner, group and mode together from either the local or the incoming entry, because a
+    // mixture could grant access that neither granted. If the local content wins, local changes to
+    // its permissions win too.
     boolean accessChangedLocally = keepsLocal && !hasSameOwnerAndMode(local, base);
     TreeEntry access =
         accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;
@@ -98,9 +99,11 @@ public final class ThreeWayMerge {
   }
 
   /**
-   * Returns the content with the owner, group and mode of {@code access}.
+   * Returns a copy of the entry {@code content} that has the owner, group and mode of the entry
+   * {@code access}.
    *
-   * @param revoked the permission bits that either side has removed, which stay removed
+   * @param revoked the permission bits to clear, because the local or the incoming change has
+   *     removed them
    */
   private static TreeEntry withAccess(TreeEntry content, TreeEntry access, int revoked) {
     return new TreeEntry(

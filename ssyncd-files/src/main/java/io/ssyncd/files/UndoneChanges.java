@@ -52,9 +52,10 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // The path is new, so report only a lost owner or mode on identical content. Different
-      // content is already saved with its mode in a conflict copy. Removed group and other
-      // permissions are not reported, because the merge removes them deliberately.
+      // The user created this path locally. Report a lost owner or mode only if the content is
+      // unchanged, because overwritten content is already saved with its mode in a conflict copy.
+      // Do not report lost group and other permissions, because the merge removes those
+      // deliberately.
       return ThreeWayMerge.hasSameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }

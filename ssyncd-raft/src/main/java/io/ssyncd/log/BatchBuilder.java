@@ -16,6 +16,8 @@ import java.util.UUID;
  * Collects mutations in order until a size limit is reached, and encodes them as an {@link
  * Entry.Batch}. Any single mutation fits into an empty batch. Not thread-safe; reusable after
  * {@link #clear}.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class BatchBuilder {
   private static final int INITIAL_BUFFER_BYTES = 4 * 1024;

@@ -66,8 +66,9 @@ public final class EntryCodec {
   public static final int VERSION_WITH_FORMS = 2;
 
   /**
-   * The lowest format extension code that identifies an additional state machine, such as the one
-   * for file sets. Lower codes identify record kinds.
+   * The lowest code for an additional state machine, such as the one for file sets. A log entry's
+   * header lists one-byte codes for the features that a member needs to apply the entry. Codes
+   * below this value identify record kinds.
    */
   public static final int FIRST_SERVICE = 128;
 
@@ -305,7 +306,10 @@ public final class EntryCodec {
     return to.put((byte) type);
   }
 
-  /** Returns the number of header bytes needed to list the given number of format extensions. */
+  /**
+   * Returns the size in bytes of the list of format extensions (features that a member needs to
+   * apply the entry) in a log entry's header, given their number.
+   */
   static int formListSize(int forms) {
     return forms == 0 ? 0 : 1 + forms;
   }

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 /** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
 final class EntryDecoder {
   /**
-   * The minimum encoded size of one element in a batch's lists, used to check a declared element
-   * count against the remaining bytes.
+   * The minimum encoded size of one mutation or one farm, table or map name in a batch. It is used
+   * to reject a declared count that the remaining bytes cannot hold.
    */
   private static final int MIN_ELEMENT_BYTES = 3;
 
@@ -33,8 +33,8 @@ final class EntryDecoder {
       reader.requireEnd();
       return entry;
     } catch (IllegalArgumentException cause) {
-      // The value classes validate their arguments in their constructors. Report a rejected value
-      // as a malformed entry.
+      // The constructor of a decoded key, record or entry rejected its arguments, which means that
+      // the log entry is malformed.
       throw new MalformedEntryException(reader.offset(), cause);
     }
   }
@@ -99,8 +99,8 @@ final class EntryDecoder {
   }
 
   /**
-   * Reads a record kind, which must be supported by all releases or be declared in the entry's
-   * header.
+   * Reads a record kind, such as Pound session or xt_recent entry. A kind that older ssyncd
+   * releases do not know is valid only if the log entry's header declares it.
    */
   private Kind readKind() throws MalformedEntryException {
     Kind kind = Kind.ofCode(reader.readU8("kind"));

@@ -14,7 +14,10 @@ public enum Outcome {
    * because it belongs to an earlier leadership period (epoch).
    */
   STALE_EPOCH(3),
-  /** The batch was ignored because the batch with the previous sequence number is missing. */
+  /**
+   * The batch of record changes was ignored, because the leader's preceding batch (by sequence
+   * number) has not been applied.
+   */
   GAP(4),
   /** The entry was ignored because it could not be decoded. */
   MALFORMED(5),

@@ -27,11 +27,13 @@ public interface ClusterLink {
   CompletableFuture<Committed> propose(Bytes content);
 
   /**
-   * Sends a request to the same service on another member. No quorum is needed.
+   * Sends a request directly to this {@link ClusterService}'s instance on another member, bypassing
+   * the Raft log. No quorum is needed.
    *
    * @param request the request, which must be smaller than {@link
    *     io.ssyncd.log.ReplicatedLog#MAX_TALK_BYTES}
-   * @return the response, as from {@link io.ssyncd.log.ReplicatedLog#ask}
+   * @return a future for the member's response, which completes or fails as described for {@link
+   *     io.ssyncd.log.ReplicatedLog#ask}
    */
   CompletableFuture<byte[]> ask(String member, Bytes request);
 
@@ -60,10 +62,10 @@ public interface ClusterLink {
   boolean leads();
 
   /**
-   * Completes once this member has applied every entry that was acknowledged on any member before
-   * this call.
+   * Requests a read barrier, which completes once this member has applied every log entry that was
+   * acknowledged on any member before this call.
    *
-   * @return the applied index, as from {@link io.ssyncd.log.ReplicatedLog#barrier}
+   * @return a future for the applied log index; see {@link io.ssyncd.log.ReplicatedLog#barrier}
    */
   CompletableFuture<Long> barrier();
 

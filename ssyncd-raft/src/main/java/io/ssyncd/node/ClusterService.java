@@ -65,8 +65,9 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   }
 
   /**
-   * Returns how far a member lags behind in this service. Among otherwise equal successors, the one
-   * with the lowest lag is preferred. Must not block.
+   * Returns how far the named member's copy of this service's data lags behind. When a leadership
+   * transfer chooses among otherwise equal members, the member with the lowest lag is preferred.
+   * Must not block.
    */
   default long lag(String member) {
     return 0;

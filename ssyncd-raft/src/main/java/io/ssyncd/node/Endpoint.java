@@ -67,21 +67,23 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns whether this endpoint also writes the records of a table or map of another record kind
-   * by converting them, as after a farm's migration from xt_recent to nftables. A {@link
-   * WriteOrder} may then include that table or map. Never blocks.
+   * Returns whether this endpoint converts and writes the records of {@code other}, a table or map
+   * of a different record kind. For example, after a farm's migration, the nftables endpoint writes
+   * the farm's xt_recent records. If so, a {@link WriteOrder} for this endpoint may include that
+   * table or map. Never blocks.
    */
   default boolean takesIn(Scope other) {
     return false;
   }
 
   /**
-   * Called once after this endpoint is opened, to let it recognise tables whose records are
-   * converted to another record kind, as after a migration from xt_recent to nftables.
+   * Tells this endpoint how to recognise tables that a different local endpoint restores, as the
+   * nftables endpoint does with xt_recent tables after a migration. This endpoint should not report
+   * such tables as missing. Called once after this endpoint is opened.
    *
    * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn converts and
-   *     writes} a table's records on promotion, so that this endpoint does not report them as
-   *     missing. The predicate may be called at any time and never blocks
+   *     writes} a table's records on promotion. The predicate may be called at any time and never
+   *     blocks
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -118,9 +120,12 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Reports optional features of this host's setup, such as a farm's source NAT rule. Clients
-   * depend on such a feature once it exists, so a member is not ready for a failover while it lacks
-   * a feature that the leader has, or that all other reachable balancers have. Never blocks.
+   * Reports which optional features, such as a farm's source NAT rule, are set up on this host.
+   * Never blocks.
+   *
+   * <p>Clients depend on such a feature once it exists. A member is therefore not ready for a
+   * failover while it lacks a feature that the leader has, or that all other reachable balancers
+   * have.
    *
    * @return whether each possible feature is present, keyed by a noun phrase that describes the
    *     feature to operators. A description has at most 255 bytes and is the same on all members.
@@ -136,10 +141,11 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void compare(TableView table) {}
 
   /**
-   * Returns what operators have enabled or disabled in the local proxy, such as backends, so that
-   * the next leader can apply the same state. Only endpoints interpret the bytes. Never blocks.
+   * Returns an encoded list of the backends and other parts of the local proxy that operators have
+   * enabled or disabled, so that the next leader can apply the same settings. Only endpoints
+   * interpret the encoding. Never blocks.
    *
-   * @return empty if the state is unknown
+   * @return empty if the settings are unknown
    */
   default Optional<Bytes> maintenance() {
     return Optional.empty();

@@ -81,9 +81,9 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns the group to which a record belongs, such as a service within a farm, based on the
-   * replicated key alone. It is the fallback for {@link HostRecords#part}. Records are counted by
-   * group, and groups are sorted by their fields.
+   * Returns display fields for the group to which a record belongs, such as its Pound service
+   * within a farm. Record counts are shown per group, sorted by these fields. This method uses only
+   * the replicated key, and is the fallback when {@link HostRecords#part} finds no local group.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;

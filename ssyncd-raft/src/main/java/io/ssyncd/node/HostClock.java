@@ -36,7 +36,8 @@ public final class HostClock {
   static final Duration MAX_CORRECTED_BACKWARD_STEP = Duration.ofDays(1);
 
   /**
-   * The maximum time between a wall-clock and a monotonic reading that are treated as simultaneous.
+   * The longest time that reading both the wall clock and the monotonic clock may take. Readings
+   * that are further apart do not count as simultaneous.
    */
   private static final Duration MAX_READING_GAP = Duration.ofMillis(1);
 
@@ -130,8 +131,8 @@ public final class HostClock {
   /**
    * Returns how many milliseconds the wall clock is ahead of the median of all members' clocks,
    * rounded to whole seconds. The result is zero while the clocks agree within {@link #LEAST_JUMP}.
-   * If no other member's clock is known, only a backward step is corrected, see {@link
-   * #behindMillis}.
+   * If no other member's clock is known, the result reflects only backward steps of this host's own
+   * clock (see {@link #behindMillis}).
    */
   public synchronized long errorMillis() {
     long unused = millis();
@@ -181,8 +182,8 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
-      // An even number of clocks, as in a two-member cluster, has no middle value. Break the tie by
-      // adding this host's clock with its detected steps undone.
+      // With an even number of clocks, as in a two-member cluster, there is no single median. Add a
+      // tie-breaker: the time that this host's clock would show if it had never been stepped.
       clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * never blocks.
  */
 public interface HostRecords {
-  /** A view that provides no translations. */
+  /** A view that translates nothing: every lookup returns an empty result. */
   HostRecords NONE = new HostRecords() {};
 
   /**
@@ -33,8 +33,9 @@ public interface HostRecords {
   }
 
   /**
-   * Translates a local key into the replicated key that is used once all members support that
-   * format. Returns empty if the key is unknown locally or needs no translation.
+   * Translates a key from the local proxy or kernel into its replicated form, for example from a
+   * Pound service's position to its label. The replicated form is used once all members support it.
+   * Returns empty if the key is unknown locally or needs no translation.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
@@ -65,9 +66,9 @@ public interface HostRecords {
   }
 
   /**
-   * Looks up the same session under its other key format, and returns null if there is no such
-   * record. After an upgrade, a session can temporarily be stored under two keys: one identifies
-   * its Pound service by position, and the other by label.
+   * Returns the duplicate of a session that the replicated state holds under a different key
+   * format, or null if there is none. After an upgrade, a session can temporarily have two keys:
+   * one identifies its Pound service by position, and the other by label.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

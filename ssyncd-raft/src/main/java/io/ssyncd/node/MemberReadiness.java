@@ -12,28 +12,29 @@ import java.util.stream.Collectors;
  *
  * @param subjects the readiness by subject: {@code http FARM}, a record kind such as {@code nft}, a
  *     resource of a {@link ClusterService}, or one of this class's constants
- * @param reported false for a member of release 1.0.0 or earlier. Such a member reports only
- *     proxies that are down, misconfigured or sending no session events, datasets that cannot go
- *     live, and a refused VIP.
+ * @param reported whether the member sent its own readiness report. False for a member that runs
+ *     ssyncd 1.0.0 or earlier, whose readiness is inferred. The inference detects only proxies that
+ *     are down, misconfigured or sending no session events, datasets that cannot be activated, and
+ *     a VIP that keepalived refuses to take.
  */
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 
-  /** The readiness key that reports whether keepalived would assign the VIP to the member. */
+  /** The key in {@link #subjects} for whether keepalived would assign the VIP to the member. */
   public static final String VIP = "vip";
 
   /**
-   * The readiness key that is present while the daemon cannot report its readiness, because it is
-   * starting, delayed or stuck.
+   * The key in {@link #subjects} that is present while the daemon cannot report its readiness,
+   * because the daemon is starting, delayed or stuck.
    */
   public static final String DAEMON = "daemon";
 
-  /** The readiness key that is present while the member is in maintenance mode. */
+  /** The key in {@link #subjects} that is present while the member is in maintenance mode. */
   public static final String MAINTENANCE = "maintenance";
 
   /**
-   * The readiness key for cluster faults that only this member can detect, such as a broken link to
-   * another member. A different leader would not fix them, so they do not affect the choice of
-   * leader.
+   * The key in {@link #subjects} for cluster faults that only this member can detect, such as a
+   * broken link to another member. A different leader would not fix these faults, so they do not
+   * affect the choice of leader.
    */
   public static final String CLUSTER = "cluster";
 

@@ -108,14 +108,16 @@ public record NodeConfig(
   }
 
   /**
-   * The standby sync settings, which select the sinks that a follower writes continuously. Other
-   * sinks are written only on promotion.
+   * The settings of standby sync, by which a follower continuously writes replicated records to its
+   * own proxy and kernel. Without standby sync, records are written only when the member becomes
+   * the leader.
    *
    * @param kinds the record kinds with standby sync
-   * @param exceptions per-feed overrides, where true enables standby sync
-   * @param pauses the minimum interval between two writes of a feed, by record kind
-   * @param cpuPercent the limit for all standby sync writes together, from 1 to 100 percent of one
-   *     core
+   * @param exceptions overrides {@code kinds} for individual farms or groups of tables or maps;
+   *     true enables standby sync and false disables it
+   * @param pauses the minimum interval between two writes to the same farm or group, by record kind
+   * @param cpuPercent the CPU limit for all standby sync writes together, from 1 to 100 percent of
+   *     one core
    */
   public record Materialise(
       Set<Kind> kinds, Map<Feed, Boolean> exceptions, Map<Kind, Duration> pauses, int cpuPercent) {
@@ -245,8 +247,8 @@ public record NodeConfig(
   /** Specifies what the keepalived track file reports while a node is not ready to serve. */
   public enum Gate {
     /**
-     * The node gets no VRRP priority bonus, but may still receive the VIP if no other node has a
-     * higher priority.
+     * While the node is not ready to serve, its VRRP priority is not raised. The node may still
+     * receive the VIP if no other node has a higher priority.
      */
     PRIORITY,
     /** The node refuses the VIP while it is not ready. */

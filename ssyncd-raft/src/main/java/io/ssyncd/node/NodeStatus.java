@@ -186,17 +186,19 @@ public record NodeStatus(
       long malformed) {}
 
   /**
-   * The status of the local endpoint for one farm or group of tables or maps.
+   * The replication status of one farm, or group of tables or maps, on this host.
    *
    * @param feed the farm or group
-   * @param started whether ingest is enabled in the cluster
-   * @param ingesting whether this member is currently ingesting
+   * @param started whether its replication is enabled in the cluster
+   * @param ingesting whether this member is currently reading local changes and proposing them to
+   *     the Raft log
    * @param connected whether the local proxy or kernel is reachable
    * @param events the number of changes that the source has observed
    * @param malformed the number of frames or rows that the source could not parse
-   * @param notAdopted see {@link SessionSource#notAdopted}
+   * @param notAdopted the number of local records that predate this member's leadership and are not
+   *     replicated until their clients return; see {@link SessionSource#notAdopted}
    * @param figures the endpoint's additional metrics
-   * @param sink the status of the endpoint's sink
+   * @param sink the status of the writes to the local proxy or kernel
    */
   public record FeedStatus(
       Feed feed,

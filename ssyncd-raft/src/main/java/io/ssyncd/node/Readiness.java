@@ -25,7 +25,7 @@ public record Readiness(
   /** The longest failover delay with which a member still counts as ready. */
   public static final Duration MAX_DELAY = Duration.ofSeconds(1);
 
-  /** A failover would lose nothing. */
+  /** The readiness of a member to which a failover would cause no loss and no delay. */
   public static final Readiness READY = new Readiness(Impact.NONE, "", 0, Duration.ZERO, false);
 
   /** A member's readiness for a failover, as shown to operators. */
@@ -115,7 +115,10 @@ public record Readiness(
     return new Readiness(impact, reason, backlog, estimate, impact != Impact.NONE);
   }
 
-  /** Returns the state that corresponds to the impact. */
+  /**
+   * Returns the summary that operators see: ready if a failover would do no harm, catching up if it
+   * would only be delayed, and not ready otherwise.
+   */
   public State state() {
     return switch (impact) {
       case NONE -> State.READY;

@@ -70,8 +70,9 @@ public record ScopeReport(
   }
 
   /**
-   * Returns the number of missing records per reason name. Counts mismatched records and those
-   * refused for a {@linkplain Reason#isFaultOfHost host-specific cause}.
+   * Returns how many records the write failed to restore, keyed by the name of the reason. Includes
+   * records that were refused for a {@linkplain Reason#isFaultOfHost host-specific cause} and,
+   * under the key {@code mismatched}, records that were missing or different when read back.
    */
   public SortedMap<String, Long> missing() {
     SortedMap<String, Long> missing = new TreeMap<>();
@@ -201,8 +202,8 @@ public record ScopeReport(
     }
 
     /**
-     * Adds an example. Each category has its own limit, so that frequent errors do not crowd out
-     * rare ones.
+     * Adds the description of one record to the report's examples. Each category, such as a refusal
+     * reason, has its own limit of examples, so that frequent errors do not crowd out rare ones.
      */
     private Tally addExample(Map<String, Set<String>> of, String kind, Supplier<String> text) {
       Set<String> same = of.computeIfAbsent(kind, unused -> new LinkedHashSet<>());

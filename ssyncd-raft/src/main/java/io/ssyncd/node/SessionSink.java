@@ -67,9 +67,12 @@ public interface SessionSink {
   }
 
   /**
-   * Returns the farms, tables or maps that lost their contents after a write. A re-created kernel
-   * table is reported once, and a restarted proxy until it is written. One thread polls this
-   * several times a second during standby sync, so it must use at most 1% of that thread's time.
+   * Returns the farms, tables or maps whose local records have disappeared since they were written.
+   * A re-created kernel table is reported only once. A restarted proxy is reported on every call
+   * until its sessions are written again.
+   *
+   * <p>One thread calls this method several times a second during standby sync, and the calls must
+   * take at most 1% of that thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();

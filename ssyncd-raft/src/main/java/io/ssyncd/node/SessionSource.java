@@ -39,14 +39,16 @@ public interface SessionSource {
   }
 
   /**
-   * Switches to standby mode, in which the source reports the records that clients create or use on
-   * this host. It must not report records that only the sink wrote, and it must not disturb the
-   * sink, which keeps writing. The source may be stopped or started when this is called, and must
-   * lose no change in the switch. {@link #start} or {@link #stop} ends standby mode.
+   * Switches the source to standby mode, in which it reports the records that clients create or use
+   * on this host, for forwarding to the leader. {@link #start} or {@link #stop} ends standby mode.
    *
-   * @param sinceMs records that were last used before this time are not to be reported. It is
+   * <p>The sink keeps writing replicated records meanwhile. The source must not disturb those
+   * writes, and must not report records that only the sink wrote. The source may be stopped or
+   * running when this method is called, and must lose no change while it switches modes.
+   *
+   * @param sinceMs records that were last used before this time must not be reported. The time is
    *     {@linkplain HostClock#clusterMillis cluster time} for a proxy, and this host's wall-clock
-   *     time for other kinds.
+   *     time for other record kinds.
    */
   default void startStandby(StandbyIntake intake, long sinceMs) {}
 

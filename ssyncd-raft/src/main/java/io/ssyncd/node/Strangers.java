@@ -127,8 +127,8 @@ public final class Strangers {
    * assumed to have one.
    */
   private boolean hasUntrustedMembers(String gid) throws IOException {
-    // The set starts with the empty string, because splitting a group's empty member list yields
-    // that string.
+    // Collects the names of trusted users. The empty string is included, because splitting the
+    // member list of a group without members yields one empty name.
     Set<String> names = new HashSet<>(Set.of(""));
     for (String[] user : readAccountFile("/etc/passwd")) {
       if (trustedUids.contains(Integer.valueOf(user[2]))) {

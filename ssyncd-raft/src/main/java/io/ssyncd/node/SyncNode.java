@@ -188,13 +188,13 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Applies a reloaded configuration: the replicated farms and their factories, the record limits,
-   * the standby sync settings, and the expected member list. A reopened farm is written and
-   * ingested from scratch.
+   * Applies a reloaded configuration: the replicated farms and their endpoint factories, the record
+   * limits, the standby sync settings, and the expected member list. If a farm is reopened, all its
+   * sessions are written to its proxy and read from the proxy again.
    *
-   * @param next the new configuration; all other settings keep their startup values
+   * @param next the new configuration; settings that are not listed here keep their startup values
    * @param kinds the factories for local sources and sinks from now on
-   * @param shouldReopen selects the active feeds to close and reopen
+   * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
     NodeComponents currentParts = requireStarted();

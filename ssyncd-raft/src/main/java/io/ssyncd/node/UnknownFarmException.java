@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
 /**
- * Thrown when a command names a farm that is not configured, was never started or stopped, and has
- * no sessions.
+ * Thrown when a command names an unknown farm. A farm is unknown if it is not configured, has no
+ * sessions, and no operator has ever started or stopped its replication.
  */
 public final class UnknownFarmException extends Exception {
   private static final long serialVersionUID = 1L;

@@ -54,7 +54,10 @@ public enum WarningCode {
    * reported a state yet.
    */
   VIP_UNKNOWN,
-  /** keepalived does not take the VIP on a host, regardless of the track file's value. */
+  /**
+   * keepalived refuses to assign the VIP to a member's host, whatever value ssyncd writes to
+   * keepalived's track file.
+   */
   VIP_REFUSED,
   /** The VIP keeps moving to and from this host. */
   VIP_FLAPS,

@@ -107,7 +107,10 @@ public record WriteOrder(
   /** A condition that aborts a running write, for example when leadership is lost. */
   @FunctionalInterface
   public interface Fence {
-    /** A fence that never aborts the write. Used for operators' writes. */
+    /**
+     * A condition that never aborts the write. Used, for example, when an operator requests a write
+     * on a follower.
+     */
     Fence NONE = () -> true;
 
     /** Returns whether the write may continue. */

@@ -47,7 +47,10 @@ public record WriteReport(
     errorsByKind = Collections.unmodifiableMap(new TreeMap<>(errorsByKind));
   }
 
-  /** Creates a report whose errors concern all kinds. */
+  /**
+   * Creates a report in which no error is specific to one record kind, so {@link #errorsByKind} is
+   * empty.
+   */
   public WriteReport(
       Result result,
       boolean dryRun,
@@ -85,7 +88,10 @@ public record WriteReport(
     PARTIAL("partial"),
     /** Nothing was written, and retrying the same request will not help. */
     REFUSED("refused"),
-    /** Nothing was written, because this leader is ingesting sessions from the target Pound. */
+    /**
+     * Nothing was written, because this member is the leader and is currently replicating sessions
+     * from the target Pound. A write could lose that Pound's new sessions.
+     */
     NOT_WHILE_INGESTING("refused"),
     /**
      * Nothing was written because of a temporary problem: no quorum, an unreachable destination or

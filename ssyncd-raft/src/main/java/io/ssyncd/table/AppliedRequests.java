@@ -59,8 +59,9 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
-        // Recompute the clear and purge times from the remaining requests, because a member that
-        // loads a snapshot must arrive at the same values.
+        // The evicted request ID carried the time of a clear or purge. Recompute these times from
+        // the remaining requests, because a member that loads a snapshot sees only those requests
+        // and must arrive at the same values.
         watermarks.clear();
         requests
             .keySet()

@@ -25,9 +25,9 @@ public record DropWatermark(Target target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * An operation that changes no record in any release, because it clears a nonexistent farm. A
-   * command carries this operation when its only purpose is to replicate the purge time that is
-   * encoded in its request ID.
+   * A log operation that changes no record in any release, because it clears a nonexistent farm. It
+   * is used to replicate the time of a purge: that time is encoded in a command's request ID, and
+   * the command needs some operation to carry.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

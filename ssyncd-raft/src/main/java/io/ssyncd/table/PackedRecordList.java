@@ -63,8 +63,8 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
   }
 
   /**
-   * Groups the records by the fixed-length prefix of their keys, which for Pound is the listener
-   * and service. Maps one record of each group to the group's size.
+   * Counts the records that share each fixed-length key prefix; for Pound, the prefix is the
+   * listener and service. Returns a map from one representative record per prefix to the count.
    */
   Map<SessionRecord, Integer> countByKeyPrefix() {
     int length = RecordCodec.countedAt(scope.kind());

@@ -129,7 +129,8 @@ final class RecordsByScope {
     return byKind.values().stream().flatMap(tables -> tables.values().stream());
   }
 
-  @SuppressWarnings("NullAway") // The constructor creates a map for every kind.
+  // The lookup never returns null, because the constructor creates a map for every record kind.
+  @SuppressWarnings("NullAway")
   private Map<String, ScopeRecordStore> storesOfKind(Kind kind) {
     return byKind.get(kind);
   }

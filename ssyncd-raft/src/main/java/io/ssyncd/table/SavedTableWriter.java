@@ -67,8 +67,8 @@ public final class SavedTableWriter {
   }
 
   /**
-   * Counts the Pound sessions and xt_recent entries whose kind matches {@code selected}. Records of
-   * other kinds are never counted.
+   * Counts the records of the two original kinds, Pound sessions and xt_recent entries. Of these
+   * two kinds, only those that {@code selected} accepts are counted.
    */
   private static long countBuiltInRecords(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())

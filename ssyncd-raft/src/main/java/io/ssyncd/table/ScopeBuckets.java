@@ -58,7 +58,8 @@ public final class ScopeBuckets {
     for (int i = 1; i <= count; i++) {
       bucketStarts[i] += bucketStarts[i - 1];
     }
-    // Counting sort: filling backwards moves each bucket's offset from its end to its start.
+    // This is the last pass of a counting sort by bucket. Each offset initially points to the end
+    // of its bucket, and is decremented for every record until it points to the bucket's start.
     for (int i = buckets.length - 1; i >= 0; i--) {
       recordIndexes[--bucketStarts[buckets[i]]] = i;
     }

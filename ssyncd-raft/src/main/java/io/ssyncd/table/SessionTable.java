@@ -74,7 +74,10 @@ public final class SessionTable implements TableView, StateMachine {
 
   private final DeletionHistory deletionHistory = new DeletionHistory();
 
-  /** Used only by the thread that applies log entries. */
+  /**
+   * Deduplicates names and addresses in decoded entries. Used only by the thread that applies log
+   * entries.
+   */
   private final Interner interner = new Interner();
 
   /**
@@ -253,8 +256,9 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the codes of the optional log formats that the log has used so far; see {@link
-   * EntryCodec#forms}. A member that does not support one of them can no longer participate.
+   * Returns the codes of the optional log entry formats, such as additional record kinds, that the
+   * log has used so far; see {@link EntryCodec#forms}. A member that does not support one of these
+   * formats can no longer take part in the cluster.
    */
   public SortedSet<Integer> forms() {
     return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.forms)));

@@ -190,9 +190,10 @@ final class TableState {
   }
 
   /**
-   * Returns the checksum of the whole replicated state: the records, remembered requests, metadata,
-   * staged restore and additional state machines. The saved results of earlier comparisons are
-   * excluded, because a past mismatch would otherwise persist after the state was repaired.
+   * Returns the checksum of the whole replicated state: the records, the IDs of applied requests,
+   * the metadata, any backup restore in progress, and the additional state machines. The digests
+   * saved for earlier comparisons between members are excluded, because a past mismatch would
+   * otherwise persist after the state was repaired.
    */
   long digest() {
     StagedRestore staged = restoring;

@@ -76,10 +76,10 @@ public final class ScopeWarnings {
   }
 
   /**
-   * Returns the active warnings.
+   * Discards the warnings whose cause has disappeared, and returns the remaining warnings.
    *
-   * @param isOver tests a warning code and table name for whether the cause has disappeared since
-   *     the last write
+   * @param isOver receives a warning's code and table name, and returns whether the cause has
+   *     disappeared since the last write
    */
   public List<Warning> all(BiPredicate<String, String> isOver) {
     warnings.keySet().removeIf(old -> isOver.test(old.code(), old.table()));

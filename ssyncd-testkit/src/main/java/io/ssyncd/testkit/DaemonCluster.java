@@ -283,7 +283,8 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // Cap the delay, so that one slow poll of a starting daemon does not use up the timeout.
+          // The pause before the next poll grows by the duration of this poll. Cap that duration,
+          // so that one slow poll of a starting daemon does not use up the timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

@@ -123,7 +123,7 @@ public final class DataHost implements AutoCloseable {
   /** Makes the btrfs file system read-only and copies its disk to a sparse file. */
   public void saveBtrfsImage(Path image) {
     run("btrfs", "filesystem", "sync", mount.toString()).assertSuccess();
-    // Trimming zeroes the freed blocks, so that the image compresses well.
+    // Run fstrim to zero the unused blocks, so that the disk image compresses well.
     run("fstrim", mount.toString()).assertSuccess();
     run("mount", "-o", "remount,ro", mount.toString()).assertSuccess();
     copySparse(mount.resolveSibling("disk"), image);

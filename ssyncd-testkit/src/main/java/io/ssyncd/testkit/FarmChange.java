@@ -49,9 +49,9 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last IP address component of the first backend of a global service (a service outside any
-   * listener). Pound reports the sessions of a global service as backend 0 of the first service, so
-   * only the address distinguishes them.
+   * The last IP address component of the first backend of a global service (a Pound service outside
+   * any listener). These backends need their own addresses, because Pound reports their sessions
+   * with the indexes of the first ordinary service's backend 0.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 

@@ -20,8 +20,9 @@ public final class KeepalivedExample {
   public static final int EXAMPLE_PRIORITY = 103;
 
   /**
-   * Whether keepalived may use real-time scheduling. Without {@code CAP_SYS_RESOURCE}, a reload
-   * leaves it with a real-time CPU limit of zero, and the kernel kills it.
+   * Whether keepalived may use real-time scheduling, which requires {@code CAP_SYS_RESOURCE}.
+   * Without that capability, keepalived's real-time CPU limit is zero after a reload, and the
+   * kernel kills keepalived.
    */
   private static final boolean REAL_TIME = mayRaiseLimits();
 

@@ -129,7 +129,8 @@ public final class KeepalivedProcess implements AutoCloseable {
    */
   public void kill() {
     Process parent = requireStartedProcess();
-    // Kill the parent first, because it would otherwise restart the child.
+    // List keepalived's child processes now, but kill the parent before them, because the parent
+    // would restart a killed child.
     List<ProcessHandle> children = parent.descendants().toList();
     parent.destroyForcibly();
     children.forEach(ProcessHandle::destroyForcibly);

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemberPound implements AutoCloseable {
   /**
-   * The last access time that identifies the canary session, a probe that ssyncd writes to check
-   * that Pound sends session events.
+   * The last access time that marks ssyncd's probe (canary) session. ssyncd writes that session to
+   * Pound to check that Pound sends session events.
    */
   private static final long CANARY_LAST_ACCESS = 1;
 

@@ -167,7 +167,7 @@ public final class RealPound implements PoundProcess {
       try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(address))) {
         return socket.getLocalPort();
       } catch (BindException e) {
-        // The port is in use, so try another.
+        // The random port is in use, so the loop tries another port.
       }
     }
     throw new BindException("no free port at " + address);
@@ -234,8 +234,9 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void restart() throws IOException {
-    // Delete the socket file, so that its reappearance signals the new worker. After a crash, Pound
-    // has already replaced the worker, so kill the current child.
+    // Delete the session socket file, so that its reappearance shows that the new worker process is
+    // listening. Look up the worker to kill afresh, because Pound replaces a crashed worker by
+    // itself.
     Files.deleteIfExists(socket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();

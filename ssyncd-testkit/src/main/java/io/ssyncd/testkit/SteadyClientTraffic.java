@@ -57,8 +57,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stop(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // Stop the traffic by replacing it: the simulator's "rate" command cancels the previous one,
-      // and a duration of zero ends after one request.
+      // Stop the traffic by sending the Pound simulator a new "rate" command, which cancels the
+      // running one. The new command has a duration of zero, so it ends after one request.
       sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
       member.pound(farm).command("wait");
     }

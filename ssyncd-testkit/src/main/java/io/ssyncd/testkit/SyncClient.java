@@ -93,7 +93,7 @@ public final class SyncClient implements Closeable {
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration quiet) throws IOException {
     while (!closedByPeer && receiveWithin(quiet.toMillis())) {
-      // Keep reading while data arrives.
+      // The loop body is empty, because the loop condition buffers the received data.
     }
     byte[] all = received.toByteArray();
     received.reset();
@@ -129,8 +129,8 @@ public final class SyncClient implements Closeable {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
-      // The last frame may still be arriving. If the bytes are really malformed, the caller parses
-      // them again and fails after its timeout.
+      // Parsing failed, usually because the last frame has not fully arrived. If the bytes are
+      // really malformed, the caller fails when it parses them again after its timeout.
       return -1;
     }
   }
@@ -174,7 +174,8 @@ public final class SyncClient implements Closeable {
     try {
       return channel.read(b);
     } catch (IOException e) {
-      // The connection was reset because the peer exited with unread data.
+      // Treat a connection reset as the end of the stream. A reset occurs if Pound exits with
+      // unread data.
       return -1;
     }
   }

@@ -19,7 +19,7 @@ public final class CountItem extends ScopeView {
     return json().has(SERVICES);
   }
 
-  /** Returns the count of each service of a farm. */
+  /** Returns one session count for each Pound service of the farm. */
   public List<CountItem> services() {
     return listOf(field(SERVICES), CountItem::new);
   }

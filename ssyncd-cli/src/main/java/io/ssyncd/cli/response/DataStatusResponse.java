@@ -62,7 +62,7 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** A snapshot of a dataset. */
+  /** One ZFS or btrfs snapshot of a replicated dataset, which ssyncd calls a generation. */
   public static final class Generation extends JsonView {
 
     Generation(JsonNode json) {

@@ -67,8 +67,8 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /**
-     * Returns a file attribute's value in the version or on the member being compared against, or a
-     * dash if there is none.
+     * Returns a file attribute's value in the baseline of the diff, which is a published version or
+     * another member's files. Returns a dash if the baseline has no such value.
      */
     public String oldValue(String attribute) {
       return field("before").path(attribute).asText("-");

@@ -4,8 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * The daemon's response to {@code ssyncdctl files dismiss}, which clears the warning about conflict
- * copies.
+ * The response to {@code ssyncdctl files dismiss}, which clears the warning about conflict copies.
+ * A conflict copy is a locally edited file that ssyncd saved before overwriting it with a published
+ * version.
  */
 public final class FilesDismissResponse extends JsonView {
 
@@ -21,7 +22,10 @@ public final class FilesDismissResponse extends JsonView {
     return listOf(field("members"), Dismissal::new);
   }
 
-  /** The outcome of clearing the warning on one member that has conflict copies. */
+  /**
+   * The outcome of {@code ssyncdctl files dismiss} on one member that has conflict copies (saved
+   * copies of local edits that ssyncd overwrote).
+   */
   public static final class Dismissal extends JsonView {
     private static final String ERROR = "error";
 

@@ -26,7 +26,9 @@ public final class ImportResponse extends JsonView {
     return field("connections").asLong();
   }
 
-  /** Returns whether all existing records have been received. */
+  /**
+   * Returns whether the import has received all records that the legacy C++ master already held.
+   */
   public boolean complete() {
     return field("complete").asBoolean();
   }

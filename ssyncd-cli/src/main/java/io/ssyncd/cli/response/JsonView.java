@@ -59,7 +59,10 @@ abstract class JsonView {
     return listOf(field(name), JsonNode::asLong);
   }
 
-  /** Returns the fields of an object in document order. */
+  /**
+   * Returns the entries of the JSON object in the named field, with their values as text, in
+   * document order.
+   */
   final Map<String, String> stringMap(String name) {
     Map<String, String> values = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> entry : field(name).properties()) {
@@ -68,7 +71,10 @@ abstract class JsonView {
     return values;
   }
 
-  /** Returns the numeric fields of an object in document order. */
+  /**
+   * Converts a JSON object whose values are counts into a map from field name to count, in document
+   * order.
+   */
   static Map<String, Long> countsOf(JsonNode object) {
     Map<String, Long> counts = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> entry : object.properties()) {

@@ -55,7 +55,10 @@ public class RecordView extends ScopeView {
     return string(NAME);
   }
 
-  /** Returns the backend address of a session, or the client address of another record. */
+  /**
+   * Returns the backend address if the record is a Pound session. For other records, such as
+   * xt_recent entries, returns the client address.
+   */
   public String address() {
     return string("address");
   }
@@ -158,7 +161,10 @@ public class RecordView extends ScopeView {
     return string(TEXT);
   }
 
-  /** Returns whether the daemon sent null in place of the record. */
+  /**
+   * Returns whether the response has JSON null in place of the record, as when a member in {@code
+   * ssyncdctl diff} lacks the record.
+   */
   public boolean isNull() {
     return json().isNull();
   }

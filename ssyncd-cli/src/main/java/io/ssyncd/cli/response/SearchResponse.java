@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * The daemon's response to {@code ssyncdctl find} or {@code history}. For responses to {@code
- * purge} and {@code watch}, only {@link #secretsSkipped} is meaningful.
+ * The daemon's response to {@code ssyncdctl find} or {@code history}. This view also wraps
+ * responses to {@code purge} and {@code watch}, but only to read {@link #secretsSkipped}.
  */
 public final class SearchResponse extends JsonView {
 
@@ -93,8 +93,9 @@ public final class SearchResponse extends JsonView {
     }
 
     /**
-     * Returns whether this is certainly the log entry that first assigned the client to its
-     * backend. False means that an earlier, compacted entry may have done so.
+     * Returns whether this log entry is known to be the one that first assigned the client to its
+     * backend. Returns false if an earlier entry, which log compaction has since removed, may have
+     * made the assignment.
      */
     public boolean isCertainlyFirstAssignment() {
       return field("certain").asBoolean();

@@ -31,12 +31,18 @@ public final class SnapshotResponse extends JsonView {
     return listOf(field("scopes"), ScopeCount::new);
   }
 
-  /** Returns how many records a restore kept because they are newer than the file. */
+  /**
+   * Returns how many of the cluster's records {@code snapshot restore} left in place, because they
+   * are newer than the snapshot file.
+   */
   public long newerRecordsKept() {
     return field("kept").asLong();
   }
 
-  /** Returns whether an unfinished restore was discarded. */
+  /**
+   * Returns whether {@code snapshot abandon} found and discarded the partial data of an interrupted
+   * restore.
+   */
   public boolean wasRestoreDiscarded() {
     return field("abandoned").asBoolean();
   }

@@ -5,8 +5,9 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.OptionalLong;
 
 /**
- * The status of reading local changes into the Raft log on the responding member, for one Pound
- * farm, all xt_recent tables or all nftables maps.
+ * The status of a source: the component that reads local changes on the responding member and adds
+ * them to the Raft log. One source covers one Pound farm, all xt_recent tables or all nftables
+ * maps.
  */
 public final class SourceView extends ScopeView {
   private static final String CONNECTED = "connected";
@@ -36,8 +37,8 @@ public final class SourceView extends ScopeView {
   }
 
   /**
-   * Returns how many local sessions already existed when this member became leader and are not
-   * replicated.
+   * Returns the number of records that already existed locally when this member became leader, and
+   * that a setting such as {@code http.adopt} excludes from replication.
    */
   public long unreplicatedPreexistingSessions() {
     return field("notAdopted").asLong();

@@ -62,8 +62,9 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the write status for the same farm, tables or maps as the element at {@code index} in
-   * {@link #sources}. Returns an empty view if there is none.
+   * Returns the sink (the writer of replicated records to the local Pound or kernel) that pairs
+   * with the source at position {@code index} in {@link #sources}. Returns an empty view if that
+   * source has no sink.
    */
   public Sink sinkAt(int index) {
     return new Sink(field(SINKS).path(index));
@@ -149,7 +150,7 @@ public final class StatusResponse extends ClusterView {
       return listOf(field("lastReport"), ScopeReport::new);
     }
 
-    /** Returns a placeholder whose fields are all missing. */
+    /** Returns an empty view, for a farm, table or map that has no write status on this member. */
     public static Sink absent() {
       return new Sink(MissingNode.getInstance());
     }
@@ -179,7 +180,7 @@ public final class StatusResponse extends ClusterView {
     }
   }
 
-  /** Whether a file set is equal on all members. */
+  /** A summary of one replicated file set, which says whether all members have the same files. */
   public static final class FileSetSummary extends JsonView {
 
     FileSetSummary(JsonNode json) {

@@ -3,7 +3,10 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** One sample of {@code top}. Its counters are totals since the daemon started. */
+/**
+ * One sample of the statistics that {@code ssyncdctl top} displays. The counters are totals since
+ * the daemon started.
+ */
 public final class TopResponse extends ClusterView {
 
   public TopResponse(JsonNode json) {

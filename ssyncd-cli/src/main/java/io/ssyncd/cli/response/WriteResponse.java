@@ -31,12 +31,18 @@ public final class WriteResponse extends JsonView {
     return field("durationMs").asLong();
   }
 
-  /** Returns whether the records came from the local replica without a quorum. */
+  /**
+   * Returns whether the written records came from this member's own, possibly outdated, copy of the
+   * replicated state, which no quorum confirmed.
+   */
   public boolean usedLocalReplica() {
     return field("lastKnown").asBoolean();
   }
 
-  /** Returns how long ago the local replica was known to be current. */
+  /**
+   * Returns the milliseconds since this member's copy of the replicated state was last known to be
+   * up to date.
+   */
   public long stateAgeMs() {
     return field("stateAgeMs").asLong();
   }

@@ -11,8 +11,8 @@ import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
 /**
- * The arguments of {@code ssyncdctl start} and {@code stop}: either {@code http FARM}, or another
- * record kind without a name.
+ * The arguments of {@code ssyncdctl start} and {@code stop} that select what to replicate: {@code
+ * http FARM} for one Pound farm, or just a record kind such as {@code recent} or {@code nft}.
  */
 public final class FeedArguments {
   @Spec(Target.MIXEE)

@@ -171,7 +171,10 @@ public final class CliContext {
     out.write(bytes, 0, bytes.length);
   }
 
-  /** Prints each character as one byte, which is how session keys are represented. */
+  /**
+   * Prints each character as one ISO-8859-1 byte. Session keys are raw bytes stored in this
+   * encoding, so they are printed unchanged.
+   */
   public void printLatin1(String text) {
     printBytes(text.getBytes(StandardCharsets.ISO_8859_1));
   }
@@ -203,7 +206,10 @@ public final class CliContext {
     printUtf8(JsonText.serialize(document) + "\n");
   }
 
-  /** Adds the format version to a document that the daemon sends without one, and prints it. */
+  /**
+   * Prints a JSON document after adding the field {@code "version": 1}, the version of the output
+   * format. Use this method for daemon responses that lack the field.
+   */
   public void printVersionedJson(ObjectNode document) {
     printJson(document.put("version", 1));
   }
@@ -233,7 +239,8 @@ public final class CliContext {
               .put("error", failure.code())
               .put("text", failure.getMessage()));
     }
-    // The message may quote untrusted text from peers, a legacy master or pound.cfg.
+    // Escape the error message before printing it, because it may quote untrusted text from other
+    // members, a legacy C++ master or pound.cfg.
     String text = String.valueOf(failure.getMessage());
     err.println(
         "ssyncdctl: "

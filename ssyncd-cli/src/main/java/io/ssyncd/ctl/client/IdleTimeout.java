@@ -43,7 +43,8 @@ final class IdleTimeout implements AutoCloseable {
       expired = true;
       channel.close();
     } catch (InterruptedException e) {
-      // The timeout was cancelled before it expired.
+      // Closing this timeout interrupts the timer thread, which then exits and leaves the channel
+      // open.
     } catch (IOException e) {
       throw new AssertionError("cannot close the control socket after a timeout", e);
     }

@@ -9,9 +9,10 @@ import java.util.Optional;
 /**
  * Wraps a printer and writes a note to standard error if there were no items.
  *
- * <p>The note is always printed for terminal users. Scripts get the note only when they name an
- * nftables map, because an unknown map would otherwise look empty. They get no note for farms and
- * tables, because scripts written for the legacy C++ tool read both output streams together.
+ * <p>On a terminal, the note is always printed. In a script, the note is printed only if the
+ * command names an nftables map, because an unknown map would otherwise look empty. Scripts get no
+ * note for Pound farms and xt_recent tables, because scripts written for the legacy C++ ssyncdctl
+ * parse standard output and standard error together.
  */
 final class EmptyResultNotice implements ItemPrinter {
   private final CliContext context;

@@ -182,8 +182,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException ending) {
-      // The JVM is already shutting down. The shutdown hook prints the last report if no final
-      // report was printed.
+      // The shutdown hook cannot be removed, because the JVM is already shutting down. The hook
+      // prints the latest progress report unless the final report has been printed.
     }
   }
 }

@@ -77,8 +77,9 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.OrAll.ALL)) {
-      // Name http and recent explicitly, because daemons of every release support them. The "all"
-      // flag makes newer daemons add their other record kinds.
+      // List the record kinds http and recent explicitly, because every daemon version supports
+      // them. The request field "all" makes newer daemons also write their additional record kinds,
+      // such as nft.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {

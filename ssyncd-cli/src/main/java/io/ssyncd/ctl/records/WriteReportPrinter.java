@@ -85,8 +85,8 @@ final class WriteReportPrinter {
   }
 
   /**
-   * Returns whether the report contains an error for the record kind. An error without a kind
-   * counts for all kinds. A daemon of release 1.0.0 reports all errors without a kind.
+   * Returns whether the write report contains an error for the given record kind. An error that
+   * names no record kind counts against every kind. A daemon of ssyncd 1.0.0 never names the kind.
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;

@@ -36,7 +36,10 @@ import picocli.CommandLine.Option;
 public final class StatusCommand extends BaseCommand {
   private static final int DEFAULT_MAX_ROWS = 10;
 
-  /** The time that a newly started member needs to contact a quorum, if a quorum is reachable. */
+  /**
+   * How long {@code status} allows a newly started daemon to contact the other members before it
+   * reports that there is no quorum.
+   */
   private static final Duration STARTUP_QUORUM_WAIT = Duration.ofSeconds(5);
 
   @Option(

@@ -64,8 +64,9 @@ public final class SupportCommand extends BaseCommand {
   private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
-   * Matches log lines of release 1.0.0 that contain a record or a hook's output, because such lines
-   * remain in the log after an upgrade. Later releases mark sensitive text with {@link
+   * Matches the sensitive text (replicated records and the output of hook programs) in log lines
+   * written by ssyncd 1.0.0, so that it can be removed from the support archive. Such lines remain
+   * in the log after an upgrade. Later versions mark sensitive text with {@link
    * Redaction#markPrivate} instead.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =

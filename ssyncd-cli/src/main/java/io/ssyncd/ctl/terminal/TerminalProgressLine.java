@@ -51,7 +51,7 @@ public final class TerminalProgressLine implements AutoCloseable {
         }
       }
     } catch (InterruptedException e) {
-      // The progress line was closed.
+      // Closing the progress line interrupts this thread, which ends the redrawing.
     }
   }
 

@@ -27,8 +27,8 @@ public final class TimeText {
   }
 
   /**
-   * Formats the time since an ISO 8601 timestamp in its largest unit. Returns a dash if the
-   * timestamp is missing or invalid.
+   * Formats the time since an ISO 8601 timestamp with a single unit, such as {@code 3 h ago}.
+   * Returns a dash if the timestamp is missing or invalid.
    */
   public static String formatAgo(String time, Instant now) {
     try {

@@ -19,9 +19,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Formats the status table of farms, tables and maps in 80 columns: their record counts, and the
- * state of reading and writing them locally. Rows with problems come first, followed by the
- * largest.
+ * Formats the section of {@code ssyncdctl status} that lists the Pound farms, xt_recent tables and
+ * nftables maps, in 80 columns. Each row shows the record count, and whether this host can read and
+ * write the records. Rows with problems come first, followed by those with the most records.
  */
 public final class FeedsText {
   public static final String HEADING = "FARM, TABLE OR MAP";
@@ -164,8 +164,8 @@ public final class FeedsText {
       String kind = source.kind();
       String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = unlistedCounts.remove(name);
-      // One status entry can stand for all xt_recent tables or all nftables maps. Its row then
-      // shows their total record count.
+      // If the source covers all xt_recent tables or all nftables maps, its row shows their
+      // combined record count.
       boolean all = coversAllTablesOrMaps(source);
       rows.add(
           new Row(

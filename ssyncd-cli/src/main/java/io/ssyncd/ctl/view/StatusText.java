@@ -157,8 +157,10 @@ public final class StatusText {
   }
 
   /**
-   * Describes why keepalived is in the FAULT state, or returns an empty string. With {@code gate =
-   * strict}, ssyncd deliberately keeps standbys in FAULT, which is not reported as an error.
+   * Describes why keepalived is in the FAULT state, or returns an empty string if it is not. With
+   * the setting {@code gate = strict}, ssyncd deliberately forces keepalived into FAULT on a
+   * standby to keep the VIP away; the text then gives ssyncd's reason instead of reporting an
+   * error.
    */
   private static String describeKeepalivedFault(Keepalived keepalived) {
     if (keepalived.trackValue() <= TRACK_FAULT) {

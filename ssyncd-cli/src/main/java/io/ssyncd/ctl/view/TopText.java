@@ -38,9 +38,10 @@ public final class TopText {
   }
 
   /**
-   * Formats one report.
+   * Formats one screen of {@code ssyncdctl top}.
    *
-   * @param lines the maximum number of lines; a limit below 20 may be exceeded
+   * @param lines the number of lines available; the tables have a minimum size, so the output may
+   *     be longer if fewer than 20 lines are available
    */
   public static String format(TopResponse top, ReplicationRates rates, int lines) {
     TopText text = new TopText(top, rates);

@@ -44,8 +44,8 @@ final class AddressCheck {
   }
 
   /**
-   * Returns whether a member's DNS lookup result suggests that the cluster spans several hosts.
-   * Loopback addresses, the wildcard address and timed-out lookups do not.
+   * Returns whether a member's address lookup suggests that the cluster spans several hosts.
+   * Returns false for a loopback address, the wildcard address or a lookup that timed out.
    */
   private static boolean isNetworkAddress(HostLookup.Result result) {
     return result

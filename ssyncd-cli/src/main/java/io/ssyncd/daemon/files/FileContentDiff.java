@@ -42,8 +42,9 @@ final class FileContentDiff {
   /**
    * Prepares a comparison between a baseline file list and this host's current files.
    *
-   * @param requiredReadBits the read permission bits that apply to the client; a file's contents
-   *     are shown only if the file grants at least one of them; 0 shows all files
+   * @param requiredReadBits the file mode bits (group read, others read) that apply to the client.
+   *     A file's contents are shown only if the file has at least one of these bits. The value 0
+   *     shows the contents of all files.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {

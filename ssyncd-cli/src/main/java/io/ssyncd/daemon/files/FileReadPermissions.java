@@ -15,17 +15,15 @@ import java.util.Set;
  * its parent directories.
  */
 final class FileReadPermissions {
-  /**
-   * The file mode bit that grants read permission to the group. The next constant is the same bit
-   * for other users.
-   */
+  /** The file mode bit that grants read permission to the file's group. */
   static final int GROUP = 040;
 
   static final int OTHERS = 04;
 
   /**
-   * Maps each directory to the group and other read bits that can take effect inside it. A bit is
-   * cleared if that class of user cannot enter the directory or one of its ancestors.
+   * Maps each directory to a mask of the mode bits "group read" and "others read". A bit is set
+   * only if the group, or other users, can enter the directory and all its ancestors, and can
+   * therefore reach the files inside.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
@@ -54,8 +52,9 @@ final class FileReadPermissions {
   }
 
   /**
-   * Returns the read bits that the entry's parent directory allows, or 0 if the parent is unknown.
-   * A manifest lists each directory before its contents.
+   * Returns the mask of the mode bits "group read" and "others read" for those users who can enter
+   * the entry's parent directory. Returns 0 if that directory is unknown. A manifest lists each
+   * directory before its contents, so the parent's mask has normally been computed.
    */
   private int parentReadBits(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');

@@ -67,8 +67,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // Also report local files that this member cannot replicate. The manifest lists their last
-    // published state, so comparing manifests would miss their changes.
+    // Also report the local files that this member cannot replicate. The local file list (manifest)
+    // shows such files as they were last published, so comparing the two file lists would miss
+    // their changes.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =
@@ -96,8 +97,8 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
   }
 
   /**
-   * Returns the requested baseline, defaulting to the current version number. Returns an empty
-   * string if none was requested and no version exists.
+   * Returns the version number or member name to compare the local files with. The default is the
+   * current version's number, or an empty string if no version has been published.
    */
   private static String resolveBaseline(String requested, @Nullable FileSetVersion current) {
     return !requested.isEmpty() || current == null ? requested : Long.toString(current.number());

@@ -71,8 +71,9 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // The predecessor of the oldest retained version is no longer stored, so that version
-              // is listed if it contains the path.
+              // Compare the path's entry with its entry in the preceding version. The oldest
+              // retained version has no stored predecessor, so it counts as changing the path if it
+              // contains the path.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.differ(before.orElse(null), now.orElse(null));
             })

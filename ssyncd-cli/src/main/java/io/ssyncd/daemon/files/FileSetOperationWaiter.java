@@ -57,8 +57,8 @@ final class FileSetOperationWaiter {
       throw misuse;
     }
     if (cause instanceof IOException failed) {
-      // Convert the I/O error, which comes from a disk or another member, because callers treat an
-      // IOException as a client disconnect.
+      // Wrap the IOException from the disk or from another member, because callers take a plain
+      // IOException to mean that the control client has disconnected.
       throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
     }
     return new IllegalStateException("a file set command failed unexpectedly", cause);

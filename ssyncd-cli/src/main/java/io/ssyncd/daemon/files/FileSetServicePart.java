@@ -75,7 +75,8 @@ public final class FileSetServicePart implements OptionalService {
   }
 
   /**
-   * Applies reloaded settings to a file set, except for its path and members.
+   * Applies reloaded settings to a file set. Changes to the file set's path and member list are not
+   * applied.
    *
    * @param set the previous settings of the file set
    * @param next all file sets in the reloaded configuration

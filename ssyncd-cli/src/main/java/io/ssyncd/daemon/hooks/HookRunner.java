@@ -34,13 +34,19 @@ import org.slf4j.LoggerFactory;
 public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCloseable {
   static final int MAX_QUEUED_RUNS = 64;
 
-  /** How long the status shows a warning after a hook run was dropped. */
+  /**
+   * How long {@code ssyncdctl status} shows a warning after a queued hook was dropped because the
+   * queue was full.
+   */
   private static final Duration SKIP_WARNING_DURATION = Duration.ofHours(1);
 
   /** How long queued hooks may continue to run when the daemon shuts down. */
   private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(5);
 
-  /** The result label under which dropped hook runs are counted. */
+  /**
+   * The value of the metric label {@code result} for hooks that were dropped because the queue was
+   * full.
+   */
   private static final String SKIPPED = "skipped";
 
   private static final Logger log = LoggerFactory.getLogger(HookRunner.class);
@@ -190,7 +196,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     return all;
   }
 
-  // The following methods run on the hook thread.
+  // The hook thread runs this loop, which executes the queued hooks one at a time.
 
   private void runLoop() {
     try {

@@ -45,8 +45,8 @@ public final class ImportHandler implements ControlHandler {
   private static final Duration MAX_DURATION = Duration.ofDays(30);
 
   /**
-   * How long a new import waits for the previous import to stop. An import detects a disconnected
-   * client within a second, and then needs one more commit.
+   * How long a new import waits for the previous import to stop. The previous import needs up to a
+   * second to notice that its client has disconnected, and then the time for one more Raft commit.
    */
   private static final Duration PREVIOUS_IMPORT_TIMEOUT = Duration.ofSeconds(3);
 

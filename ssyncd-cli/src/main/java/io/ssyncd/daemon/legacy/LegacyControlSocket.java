@@ -163,8 +163,8 @@ final class LegacyControlSocket implements AutoCloseable {
       if (request.isEmpty()) {
         return;
       }
-      // Suspend the idle timeout while the command runs, because the timeout is meant only for slow
-      // clients.
+      // Suspend the idle timeout while the command runs, by setting the client's last activity time
+      // an hour into the future. The timeout is meant for slow clients, not for slow commands.
       lastActivityNanos.replace(client, System.nanoTime() + TimeUnit.HOURS.toNanos(1));
       try (LegacyCommandTranslator.LegacyResponse response = translator.execute(request.get())) {
         send(client, response.bytes());

@@ -111,8 +111,8 @@ public final class FileSetCollector implements MultiCollector {
   }
 
   /**
-   * Returns the counter's value as one sample, or no sample if the counter does not exist, because
-   * zero would be misleading.
+   * Returns the named counter, divided by {@code divisor}, as one Prometheus sample. Returns no
+   * sample if the map lacks the counter, because reporting zero would be misleading.
    */
   private static Stream<Point> counterSampleIfPresent(
       Map<String, Long> counts, String name, double divisor) {

@@ -15,6 +15,9 @@ final class HostHeaderCheck {
   private final String configured;
 
   /**
+   * Creates a check that also accepts the host name on which the status page is configured to
+   * listen.
+   *
    * @param configured the host part of the setting {@code metrics.listen}
    */
   HostHeaderCheck(String configured) {

@@ -78,8 +78,8 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a series with the given latest value. The series is 0 for the earlier intervals since
-   * recording began.
+   * Creates a time series whose newest sample is the given value. Its older samples are 0 back to
+   * the start of this history's recording, and unknown before that.
    */
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];

@@ -42,6 +42,8 @@ public final class BackgroundLauncher {
   private final PrintStream err;
 
   /**
+   * Creates a launcher that starts the daemon in the background.
+   *
    * @param socket the daemon's control socket
    * @param logFile the daemon's log file
    * @param master whether to wait until the daemon is the leader
@@ -72,7 +74,8 @@ public final class BackgroundLauncher {
    */
   public int start(String... args) throws InterruptedException {
     Path startupOutput = logFile.resolveSibling(logFile.getFileName() + ".start");
-    // An existing startup output file may belong to a daemon that is still running.
+    // Remember whether the startup output file already exists. If so, it may belong to another
+    // daemon that is still running, and must not be deleted later.
     boolean alreadyExisted = Files.exists(startupOutput);
     Process daemon;
     try {

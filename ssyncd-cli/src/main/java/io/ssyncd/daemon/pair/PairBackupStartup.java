@@ -39,8 +39,9 @@ final class PairBackupStartup {
    */
   Optional<Settings> resumeWithExistingData() throws PairStartupException {
     if (node.identity().isEmpty()) {
-      // Save the options before joining, because the saved file marks the data directory as
-      // belonging to pair mode.
+      // Save the command-line options to the data directory before joining the cluster. That file
+      // is how a later start recognises the directory as created by "ssyncd -M" or "ssyncd -B"
+      // (pair mode).
       node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }
@@ -94,8 +95,9 @@ final class PairBackupStartup {
   }
 
   /**
-   * Returns the saved options as command-line flags. The operator must repeat them after moving the
-   * data directory away.
+   * Returns the options saved in the data directory as command-line flags, for the instructions on
+   * rejoining the cluster. Those instructions move the data directory away, so the operator must
+   * pass the options again.
    */
   private String savedOptionsAsFlags() {
     SavedPairOptions saved = node.savedOptions();

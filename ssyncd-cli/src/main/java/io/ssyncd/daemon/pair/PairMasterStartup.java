@@ -7,8 +7,9 @@ import java.util.HexFormat;
 import java.util.TreeMap;
 
 /**
- * Implements {@code ssyncd -M}, which starts a single-member cluster. Existing pair data is kept,
- * but the cluster gets a new name so that former members are rejected.
+ * Implements {@code ssyncd -M}, which starts this host as the master of a two-member pair,
+ * initially as a single-member cluster. Existing data in the data directory is kept, but the
+ * cluster gets a new name so that its former members are rejected.
  */
 final class PairMasterStartup {
   private static final int ID_BYTES = 6;

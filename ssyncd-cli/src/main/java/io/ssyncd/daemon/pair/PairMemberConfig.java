@@ -26,8 +26,9 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The validated configuration of one member in pair mode, merged from the command line and the
- * saved options.
+ * The validated configuration of one member in pair mode (two members without a configuration
+ * file). It merges the command line with the options that an earlier start saved in the data
+ * directory.
  *
  * @param options the current command-line options
  * @param savedOptions the saved options, updated with the current ones

@@ -89,7 +89,8 @@ public final class PairStartup {
       FileLock free = channel.tryLock();
       return free == null;
     } catch (IOException e) {
-      // Ignore the error here, because opening the data directory will report it later.
+      // If the lock file cannot be checked, treat the data directory as unlocked. Opening the data
+      // directory will report the I/O error later.
       return false;
     }
   }

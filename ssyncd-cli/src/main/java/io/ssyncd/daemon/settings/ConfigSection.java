@@ -37,8 +37,9 @@ final class ConfigSection implements KindSettings {
   private final @Nullable ConfigObject object;
 
   /**
-   * This section before HOCON substitutions are resolved, used for the line numbers in error
-   * messages. A resolved value has the line number of the key that its substitution refers to.
+   * This section as written, before HOCON substitutions such as {@code ${x}} are resolved. Error
+   * messages take their line numbers from this object, because a resolved value carries the line
+   * number of the key that it was copied from.
    */
   private final @Nullable ConfigObject unresolved;
 
@@ -378,8 +379,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The section is itself a HOCON substitution, such as ${other}, so errors use the line
-      // numbers of the referenced section.
+      // The whole section is a HOCON substitution, such as ${other}, so its keys have no lines of
+      // their own. Errors then use the line numbers of the referenced section.
       return null;
     }
   }

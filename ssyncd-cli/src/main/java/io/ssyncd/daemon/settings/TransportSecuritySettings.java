@@ -124,8 +124,9 @@ final class TransportSecuritySettings {
       ConfigSection cluster,
       boolean tlsSectionPresent,
       SortedMap<String, LogConfig.MemberAddress> members) {
-    // Without cluster.tls, the configuration is valid only if all members resolve to loopback
-    // addresses, so the DNS lookups must not time out.
+    // If the section cluster.tls is missing, wait for the DNS lookups without a timeout. Such a
+    // configuration is valid only if all members resolve to loopback addresses, so a timeout would
+    // wrongly reject it.
     boolean loopback =
         allOnLoopback(
             members, tlsSectionPresent ? HostLookup::await : HostLookup::awaitWithoutTimeout);

@@ -38,7 +38,8 @@ final class NotifySocket implements Closeable {
     if (!ADDRESS.matcher(address).matches()) {
       throw new IOException("\"" + address + "\" is not a valid Unix socket address");
     }
-    // An abstract socket name begins with a NUL byte.
+    // An address that starts with "/" is a socket file. Any other address starts with "@" and names
+    // an abstract socket, for which the kernel expects a NUL byte in place of the "@".
     boolean file = address.startsWith("/");
     this.address = new UnixSocketAddress(file ? address : "\0" + address.substring(1));
     this.channel = UnixDatagramChannel.open();

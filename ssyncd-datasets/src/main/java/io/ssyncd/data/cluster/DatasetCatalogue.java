@@ -74,7 +74,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns the known ancestors of the live dataset, including those that are no longer retained.
+   * Returns the known snapshot generations from which the leader's writable dataset descends. They
+   * include pruned generations that are still recorded for a replica.
    */
   Stream<Generation> lineage() {
     return Stream.concat(

@@ -51,7 +51,8 @@ final class DatasetCodec {
     try {
       fields.write(new DataOutputStream(bytes));
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
+      throw new UncheckedIOException(e);
     }
     return bytes.toByteArray();
   }

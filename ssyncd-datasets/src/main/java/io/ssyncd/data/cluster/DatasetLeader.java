@@ -35,8 +35,9 @@ final class DatasetLeader {
   private volatile @Nullable Term latestTerm;
 
   /**
-   * The procedure that makes the dataset writable on this new leader; null before the first
-   * attempt. Retries reuse the object as long as the dataset's replicated catalogue is unchanged.
+   * The current attempt to take over the dataset after this member's election; null before the
+   * first attempt. A retry reuses this object unless the dataset's entry in the Raft log has
+   * changed.
    */
   private @Nullable DatasetTakeover takeover;
 

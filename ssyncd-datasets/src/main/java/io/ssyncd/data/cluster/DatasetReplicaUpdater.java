@@ -48,9 +48,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed while clearing the path of the writable
-   * dataset or rolling back the replica. Taking over the dataset as the new leader would then fail
-   * too, because it begins with the same steps.
+   * Returns whether the last replication cycle failed to prepare the local disk, which means moving
+   * data away from the dataset's writable location and rolling back the replica. This member could
+   * then not take over the dataset as leader either, because a takeover begins with the same steps.
    */
   boolean isLivePathBlocked() {
     return livePathBlocked;
@@ -102,13 +102,14 @@ final class DatasetReplicaUpdater {
     DatasetCatalogue now = cluster.requireCatalogue(local.name);
     if (now.epoch()
         == catalogue
-            // Prune only if the leader is unchanged, because a new leader may have discarded the
-            // pulled generation.
+            // Prune old snapshots only if the leader epoch has not changed during the transfer,
+            // because a new leader may have discarded the snapshot that was just pulled.
             .epoch()) {
       local.prune(now, heldGeneration);
       if (mode
           == SyncMode
-              // Free space even if nothing was pulled, because another dataset may need the space.
+              // In periodic replication, enforce data.min-free even if no snapshot was pulled,
+              // because another dataset may need the disk space.
               .ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachable);
       }
@@ -124,8 +125,9 @@ final class DatasetReplicaUpdater {
           offer -> local.pull(new OfferedGeneration(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
-      // Do not resume a generation that the file system rejected. The cause, such as too much data,
-      // may be gone in the next generation.
+      // Remember an interrupted transfer so that it is resumed, unless the local file system
+      // rejected the snapshot (DatasetException). The cause of a rejection, such as too much data,
+      // may be gone in the next snapshot.
       interruptedGeneration = e instanceof DatasetException ? null : offered.generation();
       throw e;
     }

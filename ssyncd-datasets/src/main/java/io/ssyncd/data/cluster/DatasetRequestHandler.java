@@ -16,7 +16,10 @@ import java.util.concurrent.Future;
  * Handles the requests that other members send through a {@link RemoteDatasetClient}. Thread-safe.
  */
 final class DatasetRequestHandler implements DatasetStreamServer.Handler {
-  /** Limits how long a hung local disk can delay another member's takeover. */
+  /**
+   * How long another member's request may wait for a local disk operation. The limit keeps a hung
+   * disk on this host from blocking that member's takeover of the dataset.
+   */
   private static final int TIMEOUT_SECONDS = 60;
 
   private final DatasetClusterAccess cluster;

@@ -40,8 +40,8 @@ final class DatasetStandby {
   @Nullable Generation syncReplica(SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.liveMember().equals(cluster.self)) {
-      // This member is the former leader, and keeps the dataset writable until a new leader
-      // requests the handover.
+      // There is nothing to pull, because this member is the former leader and still has the
+      // writable dataset. The dataset stays writable until a new leader requests the handover.
       return null;
     }
     if (state.liveEpoch != 0) {

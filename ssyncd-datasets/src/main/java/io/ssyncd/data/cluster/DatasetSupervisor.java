@@ -195,8 +195,9 @@ final class DatasetSupervisor {
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
       boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the handover if the snapshot reveals a new unreplicated mount or subvolume,
-        // because the successor's readiness was checked without that knowledge.
+        // Cancel the leadership transfer if this snapshot reveals a new nested mount or subvolume
+        // that is not replicated. The next leader was judged ready before that gap in its replica
+        // was known.
         if (takeSnapshotOnLeader(set).incomplete() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

@@ -156,8 +156,9 @@ final class DatasetTakeover {
         if (System.nanoTime() - retryDeadlineNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            // Fail the first attempt, so that another member can become leader. The next attempt
-            // serves older data rather than none.
+            // A reachable member has newer data, but pulling that data keeps failing. Fail this
+            // takeover once, so that another member can become leader. The next attempt makes the
+            // older local replica writable, because old data is better than none.
             yieldedOnce = true;
             throw e;
           }

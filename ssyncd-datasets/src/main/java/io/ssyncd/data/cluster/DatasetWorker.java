@@ -170,8 +170,8 @@ final class DatasetWorker {
   }
 
   /**
-   * Queues a new leader's request to hand over the dataset on the dataset's thread. See {@link
-   * SnapshotOffers#release}.
+   * Queues a new leader's handover request for the dataset's worker thread. That thread takes the
+   * dataset offline and offers its final snapshot; see {@link SnapshotOffers#release}.
    */
   Future<Optional<OfferedGeneration>> submitReleaseRequest(long epoch, DatasetCatalogue catalogue) {
     return submit(() -> offers.release(epoch, catalogue));
@@ -267,8 +267,8 @@ final class DatasetWorker {
       if (now != null) {
         long began = System.nanoTime();
         leader.commitSnapshot(now, SyncMode.ROUTINE);
-        // Followers expect one snapshot per interval, so subtract the time spent. Pause for at
-        // least a quarter of the interval, even if the disk is slow.
+        // Followers expect one snapshot per interval, so shorten the delay by the time that this
+        // snapshot took. Still wait at least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
@@ -290,14 +290,16 @@ final class DatasetWorker {
   private void inspectDisk() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
-      // Check explicitly, because an idle standby runs no other command that would reveal a missing
-      // disk or a missing zfs or btrfs program.
+      // Check the host's requirements in every cycle on a standby or after a failure. An idle
+      // standby runs no other command that would reveal a missing disk or a missing zfs or btrfs
+      // program.
       if (state.liveEpoch == 0 || state.failure != null) {
         local.disk.checkHostRequirements();
       }
       local.disk.recover(catalogue.epoch());
-      // If an operator replaced the writable dataset, still report that this member has data. The
-      // member then stays leader and waits for "ssyncdctl data start --force".
+      // Report that this leader has data even if an operator replaced the writable dataset with one
+      // that has a different ID. The member then stays leader until the operator restarts
+      // replication with "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

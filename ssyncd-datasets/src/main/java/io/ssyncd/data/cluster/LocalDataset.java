@@ -72,8 +72,8 @@ final class LocalDataset {
     Generation last = uncommittedGeneration(catalogue, held).orElse(catalogue.newest());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    // The previous snapshot is no longer complete if a child dataset has been renamed or destroyed
-    // since it was taken.
+    // Check that the previous snapshot still matches its recorded state. It no longer matches if a
+    // child dataset has been renamed or destroyed since the snapshot was taken.
     boolean complete = held.contains(last.snapshot());
     if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
       return same;
@@ -136,8 +136,9 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveId()
-        // A dataset remains only if it is the replicated one. The driver has already moved any
-        // unrelated dataset into a preserved copy.
+        // If a dataset still exists after takeOffline, it is the replicated dataset and needs a
+        // final snapshot. takeOffline has already moved any unrelated dataset away into a preserved
+        // copy.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);

@@ -28,8 +28,8 @@ final class LocalDatasetState {
 
   /**
    * Whether this member failed to make the dataset writable after becoming leader. The supervisor's
-   * thread clears the flag only once a leader serves the dataset, because leadership would
-   * otherwise rotate endlessly among failing members.
+   * thread resets this field only once the dataset is writable on some leader. An earlier reset
+   * would let leadership rotate endlessly among failing members.
    */
   volatile boolean takeoverFailed;
 

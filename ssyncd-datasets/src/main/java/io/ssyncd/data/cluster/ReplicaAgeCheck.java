@@ -31,16 +31,17 @@ final class ReplicaAgeCheck {
   private String leader = "";
 
   /**
-   * The last generation that the leader committed. The leader commits its newest generation once
-   * per interval, even if nothing was written.
+   * The snapshot generation in the leader's most recent Raft commit for this dataset. The leader
+   * commits its newest generation again in every snapshot interval, even if the data has not
+   * changed.
    */
   private @Nullable Generation confirmed;
 
   private long confirmedNanos;
 
   /**
-   * The replica's snapshot generation while the leader has a newer one; null while the replica is
-   * up to date or missing.
+   * The name of the local replica's newest snapshot, if the leader has a newer snapshot. Null if
+   * the replica is up to date or does not exist.
    */
   private @Nullable GenerationName outdated;
 
@@ -48,7 +49,10 @@ final class ReplicaAgeCheck {
   private long lastPulledBytes;
   private long progressNanos;
 
-  /** Whether the replica is too old. The flag stays set until a transfer completes. */
+  /**
+   * Whether the replica lags too far behind the leader to count as ready for a failover. Once true,
+   * the value stays true until a transfer completes.
+   */
   private boolean tooOld;
 
   ReplicaAgeCheck(Duration snapshotInterval) {
@@ -96,8 +100,9 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Compare timestamps only if the replica is several snapshots behind. If it is one behind,
-      // the two timestamps may come from the clocks of different leaders.
+      // Judge the replica's age by the snapshots' timestamps only if the replica is at least two
+      // snapshots behind. If it is one snapshot behind, the two timestamps may come from the clocks
+      // of different leaders.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.confirmedMs() - held.confirmedMs()

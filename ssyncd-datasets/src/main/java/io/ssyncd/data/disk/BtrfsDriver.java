@@ -108,10 +108,9 @@ final class BtrfsDriver implements DatasetDriver {
               + " is a mount point, which ssyncd cannot rename. Mount its parent subvolume"
               + " instead");
     }
-    btrfs.run(
-        "filesystem",
-        "df",
-        liveParent.toString()); // This command fails unless the file system is btrfs.
+    // "btrfs filesystem df" serves only as a check, because it fails on any other type of file
+    // system.
+    btrfs.run("filesystem", "df", liveParent.toString());
   }
 
   @Override
@@ -317,8 +316,8 @@ final class BtrfsDriver implements DatasetDriver {
     if (base.equals(part.id())) {
       return;
     }
-    // Any existing snapshot with this name is left over from an earlier cluster, so it is preserved
-    // rather than overwritten.
+    // Move away any existing snapshot with the name of the incoming one. Such a snapshot is left
+    // over from an earlier cluster, so it becomes a preserved copy instead of being overwritten.
     preservedCopies.preserve(snapshotPath(name), epoch);
     snapshotInfoCache.remove(name);
     try {
@@ -349,15 +348,16 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Creates a snapshot while a marker file flags it as incomplete. The btrfs "received UUID" cannot
-   * serve as that marker, because btrfs writes the UUID to disk before the data.
+   * Creates a snapshot crash-safely: a marker file flags the snapshot as incomplete until its data
+   * is on disk. The btrfs "received UUID" cannot show completeness, because btrfs writes that UUID
+   * to disk before the data.
    */
   private void createAtomically(GenerationName name, Creation creation) throws IOException {
     if (Files.exists(
         snapshotPath(name),
         LinkOption
-            // Creating the marker file would cause the existing snapshot to be deleted as
-            // incomplete.
+            // Fail early if the snapshot already exists. Otherwise the ".partial" marker file that
+            // this method creates would cause the existing snapshot to be deleted as incomplete.
             .NOFOLLOW_LINKS)) {
       throw new FileAlreadyExistsException(snapshotPath(name).toString());
     }

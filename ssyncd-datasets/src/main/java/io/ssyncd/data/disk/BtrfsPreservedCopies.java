@@ -66,7 +66,9 @@ final class BtrfsPreservedCopies {
           "Cannot move the files at the dataset's path to the directory for preserved copies, which"
               + " is in another btrfs subvolume. Moving them next to the dataset's path instead.",
           e);
-      // Create the symbolic link before the move, so that a crash cannot leave the data unreported.
+      // Preserved copies are found by listing their directory, so create the symbolic link there
+      // before moving the data. A crash between the two steps then cannot hide the data from
+      // operators.
       Files.createSymbolicLink(entry, fallbackLocation(entry));
       try {
         Files.move(path, fallbackLocation(entry), ATOMIC_MOVE);

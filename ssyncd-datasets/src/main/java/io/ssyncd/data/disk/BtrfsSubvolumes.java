@@ -54,8 +54,8 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // A snapshot inherits "Receive transid" along with the received UUID. btrfs-progs prints this
-    // field only since version 5.14.2.
+    // "Receive transid" reveals an inherited received UUID: a snapshot inherits both values, so its
+    // transid is older than its own creation. The field is missing before btrfs-progs 5.14.2.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

@@ -107,8 +107,9 @@ final class SubvolumeUsers {
     if (!searchedMountTables.add(mounts)) {
       return Optional.empty();
     }
-    // Try each path in both mount namespaces, because a container's overlay refers to a directory
-    // on the host.
+    // Look up the path of each loop device and overlay both in the inspected process's mount
+    // namespace and in the daemon's own, because a container's overlay refers to a directory on the
+    // host.
     return Stream.concat(loopDevices.stream(), KernelFileWriters.overlays(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
         .map(KernelFileWriters.KernelWriter::name)

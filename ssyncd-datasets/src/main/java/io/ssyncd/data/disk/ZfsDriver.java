@@ -134,7 +134,8 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
-    // Use "written@SNAPSHOT", because plain "written" counts from the latest snapshot of any tool.
+    // Query the ZFS property "written@SNAPSHOT". The plain property "written" counts bytes since
+    // the latest snapshot, which another tool may have taken.
     return !pool.isOpenZfs()
         || !pool
             .cachedQuery(
@@ -201,8 +202,8 @@ final class ZfsDriver implements DatasetDriver {
       }
     } catch (DatasetException e) {
       for (ZfsDatasetInfo part :
-          // Remount the child datasets after the failure, because new files would otherwise be
-          // written into their parent dataset.
+          // One unmount failed, so remount the datasets that were already unmounted. Otherwise new
+          // files under their mount points would be written into the parent dataset.
           unmounted) {
         zfs.run("mount", part.name());
       }

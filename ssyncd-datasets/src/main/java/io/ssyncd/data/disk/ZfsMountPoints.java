@@ -116,8 +116,8 @@ final class ZfsMountPoints {
     }
     for (String stray : strays) {
       new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
-      // Create the directory again, because the configured mount point may be a symbolic link to
-      // it.
+      // Recreate the directory that was just moved away, because the configured mount point may be
+      // a symbolic link to that directory.
       Files.createDirectories(localPath(Path.of(stray)));
     }
   }
@@ -140,8 +140,8 @@ final class ZfsMountPoints {
   }
 
   /**
-   * Returns the mount points that are directories of the host's own file systems and have no
-   * dataset mounted on them yet.
+   * Returns the outermost mount points of the dataset tree on which the dataset is not mounted yet.
+   * These mount points are still ordinary directories of the host's own file systems.
    */
   private List<MountPoint> unmountedTopLevelPoints() {
     List<Path> mounted =

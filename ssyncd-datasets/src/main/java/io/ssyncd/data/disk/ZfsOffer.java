@@ -88,8 +88,8 @@ final class ZfsOffer implements SnapshotOffer {
                             + " offered"));
     List<String> send = new ArrayList<>(List.of("send"));
     if (pool.isOpenZfs()) {
-      // Send large blocks intact, because a replica with split blocks could not send incremental
-      // streams back.
+      // Pass -L so that zfs send does not split large blocks. A replica with split blocks could not
+      // send incremental streams back to this host after a failover.
       send.add("-L");
     }
     if (!request.base().isEmpty()) {

@@ -199,7 +199,9 @@ final class ZfsPool {
       if (written == 0 || written > CERTAIN_CHANGE_BYTES) {
         return written;
       }
-      send.add(1, "-L"); // OpenZFS 2.3 requires -L once the feature large_microzap is active.
+      // OpenZFS 2.3 requires "zfs send -L" (large blocks) once the pool feature large_microzap is
+      // active.
+      send.add(1, "-L");
     }
     return zfs.copyOutputTo(send, OutputStream.nullOutputStream()) - EMPTY_STREAM_BYTES;
   }

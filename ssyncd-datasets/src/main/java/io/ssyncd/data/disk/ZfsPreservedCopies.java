@@ -58,8 +58,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Renames a generation's snapshots to a preserved copy, so that ssyncd no longer manages them.
-   * The top dataset's snapshot is renamed last.
+   * Renames all snapshots of one generation to a preserved copy's name, such as
+   * {@code @www.lost-7}, so that ssyncd neither replicates nor prunes them. The top dataset's
+   * snapshot is renamed last.
    */
   void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, DeletionProof failed)
       throws IOException {
@@ -84,8 +85,9 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedCopyNames());
     String copyName = null;
     for (String name :
-        // Reuse the marker dataset of an earlier attempt that was interrupted before it renamed the
-        // files.
+        // Each moved directory is recorded by an empty marker dataset. If an earlier attempt
+        // created the marker but was interrupted before it moved the directory, reuse that marker's
+        // name.
         taken) {
       if (pool.copyNames.matches(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))

@@ -28,7 +28,10 @@ final class ZfsPruning {
   private final List<DatasetSnapshot> localSnapshots;
   private final @Nullable Duplicate duplicate;
 
-  /** The snapshots that have clones, such as preserved copies. */
+  /**
+   * The names of the snapshots from which a ZFS clone was created. A clone can be, for example, a
+   * copy of unreplicated data that is preserved for the operator.
+   */
   private final Set<String> origins;
 
   /** A new snapshot whose data was found to equal that of the previous snapshot, {@code base}. */
@@ -61,8 +64,8 @@ final class ZfsPruning {
     List<GenerationName> oldestFirst = new ArrayList<>(generations(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
-      // Also prune generations that only some child datasets have, because a later pull superseded
-      // their incomplete transfer.
+      // Besides the obsolete generations, prune older ones that exist only on child datasets. Those
+      // are the remains of an incomplete transfer, which a later transfer has superseded.
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
         DeletionProof proof = deletionProofFor(name);
         if (proof.isValid()) {
@@ -106,8 +109,9 @@ final class ZfsPruning {
   }
 
   /**
-   * Returns the evidence that a snapshot generation may be deleted, for a generation that exists
-   * only on child datasets and not on the top dataset.
+   * Returns the proof that a snapshot generation is safe to delete, for a generation that only
+   * child datasets have. The proof is valid if a later snapshot on this disk supersedes the
+   * generation.
    */
   private DeletionProof deletionProofForChildOnlyGeneration(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
@@ -165,8 +169,8 @@ final class ZfsPruning {
     }
     List<String> done = new ArrayList<>();
     for (ZfsDatasetInfo part :
-        // Destroy each subtree separately, because zfs-fuse does not recurse from a dataset that
-        // lacks the snapshot.
+        // Run a separate recursive destroy for each subtree that has the snapshot, because "zfs
+        // destroy -r" on zfs-fuse does not recurse from a dataset that lacks the snapshot.
         tree) {
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
         destroyUnlessHeld(part.snapshotName(name), proof);

@@ -57,9 +57,9 @@ final class ZfsPull {
   private final long epoch;
 
   /**
-   * The datasets that need a full transfer. A dataset that once had large blocks rejects
-   * incremental streams from one that never had any, such as on failback after the large files were
-   * deleted.
+   * The names of the local datasets that need a full transfer instead of an incremental one. ZFS
+   * rejects an incremental stream if the receiving dataset once had large blocks and the sending
+   * dataset never had any. That happens on failback after the large files were deleted.
    */
   private final Set<String> needsFullCopy = ConcurrentHashMap.newKeySet();
 
@@ -130,8 +130,8 @@ final class ZfsPull {
    * Destroys the new datasets and partial streams of generations whose transfer never completed.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Pending renames must finish first, because until then the staging dataset that is destroyed
-    // below can contain parts of the replica.
+    // Finish any interrupted renames first. Until then, the staging dataset for incoming transfers,
+    // which this method destroys, can contain child datasets of the replica.
     new ZfsReplicaLayout(pool).completePendingChanges(epoch);
     ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsDatasetInfo part : interruptedReceives(pool)) {
@@ -160,8 +160,9 @@ final class ZfsPull {
         new ZfsReceive(pool, from, rest).receiveIncremental(part);
       } catch (
           DatasetException
-              // Only a failure of zfs send or zfs receive restarts the transfer. A broken
-              // connection throws another exception, and the transfer is resumed later.
+              // Restart the transfer from the beginning only if zfs send or zfs receive failed
+              // (DatasetException). A broken connection throws a different IOException, and that
+              // transfer is resumed later.
               e) {
         log.warn(
             "Cannot resume the transfer of {}. Restarting it from the beginning: {}",

@@ -13,10 +13,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives one ZFS stream. ZFS rejects an incremental stream at its end if the target got a new
- * snapshot meanwhile, such as a recursive snapshot of the pool. {@code receive -F} would silently
- * destroy changes, so it is not used. Instead, the last byte is delayed until such snapshots have
- * been proven equal to the previous generation and destroyed.
+ * Receives one ZFS send stream into a local dataset.
+ *
+ * <p>Another tool may snapshot the dataset during the transfer, for example with a recursive
+ * snapshot of the pool. ZFS then rejects an incremental stream when the stream ends. {@code receive
+ * -F} would avoid the rejection, but would silently destroy local changes. This class therefore
+ * holds back the stream's last byte, and first destroys the new snapshots that are identical to the
+ * last replicated snapshot.
  */
 final class ZfsReceive {
   private static final Logger log = LoggerFactory.getLogger(ZfsReceive.class);
@@ -102,8 +105,9 @@ final class ZfsReceive {
   }
 
   /**
-   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
-   * snapshot at which the receive began, because ZFS uses that one as a clone origin.
+   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at a
+   * snapshot that cannot be destroyed, such as the one that ZFS uses as the origin of the running
+   * receive's temporary clone.
    */
   private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =

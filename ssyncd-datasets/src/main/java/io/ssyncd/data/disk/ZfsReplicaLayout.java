@@ -66,7 +66,8 @@ final class ZfsReplicaLayout {
   }
 
   /**
-   * Returns the former replicas that were preserved in their entirety and have not been dropped.
+   * Returns the names of the former replicas that were replaced as a whole and are kept as
+   * preserved copies until an operator drops them.
    */
   List<String> replacedReplicas() throws IOException {
     List<String> replaced = new ArrayList<>();

@@ -134,10 +134,12 @@ public final class DatasetStreamServer implements AutoCloseable {
       open.put(socket, () -> connection.isIdleFor(DatasetConnection.IDLE_TIMEOUT));
       connection.serve(handler);
     } catch (IOException e) {
+      // A failed connection is logged only at debug level, because the member that opened the
+      // connection reports the failure.
       log.debug(
           "The connection to data.port from {} was closed: {}",
           socket.getInetAddress(),
-          e.toString()); // Debug level suffices, because the pulling member reports the failure.
+          e.toString());
     } finally {
       open.remove(socket);
     }

@@ -6,10 +6,10 @@ import io.ssyncd.files.TreeEntry;
 import java.util.Map;
 
 /**
- * Detects local edits that have the same content as a version that another member published, as
- * happens when an Ansible playbook runs on all hosts. After the merge such edits no longer look
- * like local edits, so a rollback must take care to save them on this member. The publishing member
- * may have replaced its own copy by then.
+ * Detects local edits that are identical to a change that another member published, as happens when
+ * an Ansible playbook runs on all hosts. Once that version is installed, such edits no longer look
+ * like local edits. If the version is rolled back, this member must still save the edits, because
+ * the publishing member may have replaced its own copy by then.
  */
 final class DuplicateEdits {
   /**
@@ -37,8 +37,9 @@ final class DuplicateEdits {
   }
 
   /**
-   * Returns whether a user rewrote a file with the content that the outgoing version gave it, and
-   * the incoming version lacks that content. Only the modification time shows such a write.
+   * Returns whether a user rewrote a file with exactly the content that the installed ({@code
+   * outgoing}) version already has, and the {@code incoming} version would remove that content.
+   * Such a write is visible only in the file's modification time.
    */
   static boolean wasMadeAfterInstall(Manifest outgoing, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();

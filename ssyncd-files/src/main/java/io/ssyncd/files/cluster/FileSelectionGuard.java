@@ -9,14 +9,14 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Blocks publishing while the members' {@code exclude} and {@code only} settings select different
- * files, because a member deletes the selected files that a version lacks. Only the file set's
- * thread uses this class.
+ * Blocks publishing a file set while the members' {@code exclude} and {@code only} patterns select
+ * different files. Otherwise a member would delete local files that its own patterns select but
+ * that the publisher left out of the version. Only the file set's thread uses this class.
  *
- * <p>With the {@code only} setting, most of a directory could be deleted, and release 1.0.0 does
- * not know that setting. Every member must therefore have reported the same selection, even one
- * that is currently unreachable. The reports are stored, so that a restart during another member's
- * outage does not block publishing.
+ * <p>The risk is greatest with the setting {@code only}, which release 1.0.0 does not know: most of
+ * a directory could be deleted. With that setting, every member must have reported the same
+ * patterns, even a member that is currently unreachable. The reports are stored on disk, so that a
+ * restart during another member's outage does not block publishing.
  */
 final class FileSelectionGuard {
   private final FileSet set;

@@ -144,8 +144,9 @@ final class FileSetContentStore {
   }
 
   /**
-   * Returns whether the manifest belongs to the file set and covers the given hashes. This check
-   * keeps a set's contents from members that do not hold the set.
+   * Returns whether the manifest belongs to the given file set and references all of the given
+   * hashes. This access check prevents a member from fetching the contents of a file set that it
+   * does not hold.
    */
   boolean belongsToSet(String set, Hash manifest, List<Hash> hashes) throws IOException {
     boolean belongsToSet =

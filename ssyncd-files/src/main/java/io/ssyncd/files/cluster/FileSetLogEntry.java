@@ -101,7 +101,8 @@ sealed interface FileSetLogEntry {
         out.writeUTF(move.reason);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // This happens only if a string is too long to encode.
+      // Encoding fails only if a string is too long for writeUTF.
+      throw new UncheckedIOException(e);
     }
     return Bytes.of(bytes.toByteArray());
   }

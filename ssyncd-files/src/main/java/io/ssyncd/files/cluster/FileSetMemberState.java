@@ -99,8 +99,9 @@ record FileSetMemberState(
         out.writeUTF(each.withheld);
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(
-          e); // Unreachable: the stream is in memory, and the strings were truncated to fit.
+      // The catch block is unreachable, because the stream is in memory and all strings were
+      // truncated to fit writeUTF.
+      throw new UncheckedIOException(e);
     }
     return bytes.toByteArray();
   }

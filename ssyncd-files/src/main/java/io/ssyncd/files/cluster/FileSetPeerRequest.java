@@ -105,7 +105,8 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
         out.write(hash.bytes().toArray());
       }
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
+      throw new UncheckedIOException(e);
     }
     return Bytes.of(bytes.toByteArray());
   }

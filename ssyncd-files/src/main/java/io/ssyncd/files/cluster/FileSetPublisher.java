@@ -163,7 +163,8 @@ final class FileSetPublisher {
                     + number
                     + " is not in the history. Run ssyncdctl files history to list the versions");
       }
-      // Fetch the contents now, because the other members will request them from this member first.
+      // Fetch the restored version's files before proposing it, because the other members will
+      // first request those files from this member.
       context
           .contents()
           .withoutGarbageCollection(
@@ -245,8 +246,8 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns whether this member has the current version installed, or a later version that the
-   * cluster has rolled back. The latter counts because the local rollback may be impossible, for
+   * Returns whether this member has the cluster's current version installed. A later version that
+   * the cluster has rolled back also counts, because this member may be unable to roll back, for
    * example if an upgraded service rejects its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
@@ -344,8 +345,8 @@ final class FileSetPublisher {
       ready.forEach(next -> resumeDeferred(next, history.find(next.after())));
     }
     if (isIdle()) {
-      // Release the files of the last publish request. They are now either part of a version or no
-      // longer needed.
+      // Allow garbage collection of the files stored for the last publish request. Those files are
+      // now either part of a version or no longer needed.
       context.contents().unpin(name, "published");
     }
   }

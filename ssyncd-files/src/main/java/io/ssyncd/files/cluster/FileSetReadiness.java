@@ -19,11 +19,12 @@ import java.util.stream.Collectors;
  */
 final class FileSetReadiness {
   /**
-   * Records since when this member's files have differed from the cluster's current version.
+   * A period in which this member's files differ from the cluster's current version.
    *
-   * @param version the version that was installed on this member when the difference began
+   * @param version the version that was installed on this member when the period began
    * @param deliberate whether the difference is intended, as with local files that are not
    *     replicated
+   * @param sinceNanos when the period began
    */
   private record Lag(long version, boolean deliberate, long sinceNanos) {}
 

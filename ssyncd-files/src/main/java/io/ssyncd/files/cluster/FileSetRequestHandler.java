@@ -80,8 +80,9 @@ final class FileSetRequestHandler {
   }
 
   /**
-   * Reads the requested contents and completes the response. Exceptions are not wrapped, because
-   * operators of the requesting member see their text.
+   * Reads the requested file contents and completes the response future. A failure completes the
+   * future with the original, unwrapped exception, because its message is shown to operators on the
+   * requesting member.
    */
   private void completeWithContents(
       String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {

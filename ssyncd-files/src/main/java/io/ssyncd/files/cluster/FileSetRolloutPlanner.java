@@ -125,9 +125,10 @@ final class FileSetRolloutPlanner {
         return transition(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // This member has not installed the live version yet, for example because it was
-        // unreachable during the check. It cannot veto the version, but the rollout waits a limited
-        // time for it.
+        // The member whose turn it is has not installed the new version yet, for example because it
+        // was unreachable while the version was checked. That member can no longer reject the
+        // version. Skip the member if it refused the version or the timeout has expired; otherwise
+        // keep waiting.
         if (state != null
                 && state.prepared().matches(live.number(), FileSetStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nanos, timings.prepareTimeout())) {

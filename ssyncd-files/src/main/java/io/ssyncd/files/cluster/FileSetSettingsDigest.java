@@ -52,8 +52,9 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
   }
 
   /**
-   * Returns the patterns to hash. Their order has no effect, but release 1.0.0 compares it, so they
-   * are sorted only if the setting {@code only} is used.
+   * Returns the {@code exclude} and {@code only} patterns in the form that is hashed. Without
+   * {@code only}, the patterns stay in their configured order, so that the hash equals that of
+   * release 1.0.0. Otherwise they are sorted, because their order has no effect.
    */
   private static List<?> patterns(FileSet set) {
     return set.only().isEmpty()

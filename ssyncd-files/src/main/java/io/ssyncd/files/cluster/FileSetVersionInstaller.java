@@ -131,7 +131,8 @@ final class FileSetVersionInstaller {
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
-        // The version that failed on this member was rolled back, so clear the failure.
+        // The recorded reload result belongs to a version that is neither wanted nor installed any
+        // more, such as one that was rolled back. Discard that result.
         reloadState.reset();
       }
       failedVersion = 0;

@@ -101,8 +101,8 @@ final class FileSetVersionPreparer {
       progress = FileSetStepProgress.refused(number, FileSetContext.errorMessage(e));
       throw e;
     } catch (IOException e) {
-      // The caller retries, because a member that has the file contents may become reachable in
-      // time.
+      // Report the version as still in progress rather than refused. The caller retries, because a
+      // member that has the file contents may become reachable before the rollout times out.
       progress =
           FileSetStepProgress.working(number, progress.done(), FileSetContext.errorMessage(e));
       throw e;

@@ -54,7 +54,10 @@ final class FileSetVersionSwitcher {
     this.ownVersions = ownVersions;
   }
 
-  /** Switches to a prepared version. {@link #interrupt} waits until this returns. */
+  /**
+   * Replaces the live directory's files with those of a version that is already staged and checked.
+   * A concurrent call of {@link #interrupt} blocks until the switch has finished.
+   */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     switchLock.lock();
     try {
@@ -82,16 +85,17 @@ final class FileSetVersionSwitcher {
 
   private void switchNow(FileSetVersion next, Cause cause) throws IOException {
     if (tree.liveVersion() == 0) {
-      stateFile.saveReloadedVersion(
-          0); // The service may have started with an empty directory, so force a reload.
+      // No version is installed, so the service may have started with an empty directory. Resetting
+      // the last reloaded version to 0 forces a service reload.
+      stateFile.saveReloadedVersion(0);
     }
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
-    // If a version that this member proposed cannot serve as the merge base, a file that was since
-    // reverted locally looks unedited, so its content must be saved. That happens if the cluster
-    // has pruned the proposed version, or if the directory has no installed version and may be on
-    // another disk.
+    // Normally, a version that this member published serves as the merge base. That is impossible
+    // if the cluster has pruned that version, or if the directory has no installed version and may
+    // be on another disk. A file that the user has reverted since publishing then looks unedited,
+    // so the existing files must be saved as conflict copies.
     boolean inDoubt = base == 0 ? own != null : ownVersions.mayHavePrunedOwnVersion(versions, base);
     if (base == 0) {
       own = null;
@@ -116,8 +120,9 @@ final class FileSetVersionSwitcher {
             && !madeFromLiveDirectory
             && hasDuplicateEdit(base, manifest, DuplicateEdits::wasMadeBeforeInstall);
     if (duplicate && !preserveBase) {
-      // Persist that the new version duplicates a local edit before any file changes, so that this
-      // fact survives a crash during the switch.
+      // The new version contains a change that a user also made locally. Record that on disk before
+      // changing any file, so that a rollback still saves the local edit after a crash during the
+      // installation.
       stateFile.saveUnprovenVersion(next.number());
     }
     stateFile.recordSwitch(base, next.number(), next.manifest());
@@ -165,7 +170,8 @@ final class FileSetVersionSwitcher {
         : isOwnEditWithIncompleteRollout(installed)) {
       return true;
     }
-    // An interrupted switch may have left files of a later version.
+    // If an installation was interrupted, the directory may also contain files of a later version
+    // that had this member's edits and was rolled back.
     return tree.liveVersion() != base
         && versions.all().stream()
             .anyMatch(

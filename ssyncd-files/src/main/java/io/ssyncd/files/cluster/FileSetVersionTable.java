@@ -92,7 +92,8 @@ final class FileSetVersionTable implements StateMachine {
     try {
       writeSnapshot(bytes);
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // Writing to memory cannot fail.
+      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
+      throw new UncheckedIOException(e);
     }
     return new BigInteger(Hash.of(bytes.toByteArray()).bytes().toArray()).longValue();
   }

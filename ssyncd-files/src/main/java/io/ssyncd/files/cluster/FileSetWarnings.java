@@ -44,8 +44,9 @@ final class FileSetWarnings {
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
     FileSetVersionHistory versions = sets.context().table().historyOf(set);
-    // After a restart, members report their installed version before the log replay shows that a
-    // version exists.
+    // The file set counts as started if the Raft log has a current version or any member reports an
+    // installed version. Both sources are needed, because after a restart the members' reports
+    // arrive before the log is replayed.
     boolean started = versions.current() != null;
     for (ClusterLink.Member member : sets.context().link().members()) {
       FileSetMemberState state = sets.peers().stateOf(member, set);
@@ -152,8 +153,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Warn about a single copy only after the rollout has finished, because members install a
-    // version one by one.
+    // Warn that only one member has the current version only after the rollout has finished,
+    // because members install a version one at a time.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(

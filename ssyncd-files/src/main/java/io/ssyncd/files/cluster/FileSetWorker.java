@@ -33,8 +33,8 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Limits the recording of ongoing edits to {@code 1 / OBSERVE_INTERVAL_FACTOR} of the worker
-   * thread's time.
+   * Recording the history of files that are being edited may use at most {@code 1 /
+   * OBSERVE_INTERVAL_FACTOR} of the worker thread's time.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -335,8 +335,8 @@ final class FileSetWorker implements AutoCloseable {
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    // Record the version before scanning, so that a failed scan is retried at the next scheduled
-    // scan rather than immediately.
+    // Mark the installed version as scanned before the scan runs, so that a failed scan is retried
+    // on the regular schedule rather than immediately.
     scannedVersion = tree.liveVersion();
     digest = null;
     matchesLiveVersion = false;
@@ -365,7 +365,8 @@ final class FileSetWorker implements AutoCloseable {
               + FileSetContext.errorMessage(e);
       if (depth
           == ScanDepth
-              // Mark the full scan as finished, so that a waiting caller receives the error.
+              // Record the time of a full scan even though it failed, so that a caller who waits
+              // for the scan receives the error.
               .ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;

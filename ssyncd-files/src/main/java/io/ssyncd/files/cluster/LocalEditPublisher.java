@@ -70,9 +70,9 @@ final class LocalEditPublisher {
         && !digest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget which directory contents were refused last time. This attempt replaces the warning
-      // about that refusal, so the stale digest could otherwise block a later edit without any
-      // warning.
+      // Clear the digest of the last refused directory contents, because this attempt replaces the
+      // warning about that refusal. If the digest were kept, a later edit back to those contents
+      // would be neither published nor reported.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));

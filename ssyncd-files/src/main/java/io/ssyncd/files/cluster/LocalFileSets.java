@@ -102,7 +102,8 @@ final class LocalFileSets implements AutoCloseable {
     after.start();
     FileSet next = Objects.requireNonNull(configured.get(name));
     if (!next.equals(now)) {
-      // Newer settings arrived during the restart and went to the old instance, so restart again.
+      // The configuration changed again during this restart, and only the stopped worker was
+      // notified. Restart the new worker with the latest settings.
       reconfigure(next);
     }
   }

@@ -11,11 +11,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks, across restarts, the versions that this member proposed from its live directory, until
- * their outcome is handled. A version that goes live is the base of later edits. If a version is
- * rolled back, its author reports all of its changes as conflicts, whatever the directory contains
- * by then, because users may have made the same changes on other members. Runs on the file set's
- * thread.
+ * Tracks the file set versions that this member published from its own directory, until their
+ * outcome is handled. The tracking survives restarts.
+ *
+ * <p>If such a version goes live, later local edits are merged relative to that version. If the
+ * version is rolled back, this member reports all of the version's changes as conflicts, whatever
+ * the directory contains by then, because users may have made the same changes on other members.
+ * Runs on the file set's thread.
  */
 final class OwnVersionTracker {
   /**
@@ -46,8 +48,8 @@ final class OwnVersionTracker {
 
   /**
    * Persists a proposal to publish a new version. Call this method before proposing the version to
-   * the Raft log. Only proposals from the live directory are tracked; any other proposal removes an
-   * equal tracked one.
+   * the Raft log. Only a proposal whose files come from the live directory is stored. A proposal
+   * from another source instead removes any stored proposal with the same predecessor and manifest.
    */
   void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(stateFile.proposals());
@@ -113,8 +115,8 @@ final class OwnVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = ownVersionBasedOn(versions, version.number());
       if (repair
-          // The failed version could not be rolled back and a later version of this member replaced
-          // it, so no edit was undone.
+          // This member could not roll back the failed version, and published a later version on
+          // top of it instead. No local edit was undone, so there is no conflict to report.
           != null) {
         return repair.state() == State.PROVEN;
       }

@@ -8,11 +8,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Remembers the file set versions that this member has recently proposed. The files of a version
- * proposed from the live directory are already in place, so later local edits must not be
- * overwritten when that version goes live. This shortcut does not apply to an identical version
- * from another member or another proposal, because the directory may have been reverted meanwhile.
- * Not thread-safe.
+ * Remembers the file set versions that this member has recently proposed, and where their files
+ * came from.
+ *
+ * <p>If a version came from this member's live directory, its files are already in place. They are
+ * not installed again, because that would overwrite later local edits. An identical version from
+ * another member or another proposal is installed normally, because the directory may have been
+ * reverted meanwhile. Not thread-safe.
  */
 final class RecentVersionProposals {
   private final String self;
@@ -43,7 +45,10 @@ final class RecentVersionProposals {
     withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
   }
 
-  /** Marks all earlier proposals of the live directory as cancelled. */
+  /**
+   * Marks all earlier proposals to publish the live directory as withdrawn, because their edits
+   * have been undone locally.
+   */
   void withdrawLiveProposals() {
     sourceByProposal.entrySet().stream()
         .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)

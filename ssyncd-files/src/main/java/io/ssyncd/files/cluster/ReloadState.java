@@ -21,12 +21,18 @@ final class ReloadState {
     this.progress = FileSetStepProgress.ready(stateFile.reloadedVersion());
   }
 
-  /** Returns the progress of the newest version that the service had to load. */
+  /**
+   * Returns how far this member has got with reloading its service for the newest file set version
+   * that required a reload.
+   */
   FileSetStepProgress progress() {
     return progress;
   }
 
-  /** Sets the progress that is reported to the leader. A refusal makes the leader roll back. */
+  /**
+   * Sets the reload progress that this member reports to the leader. If the progress reports a
+   * failure, the leader rolls the file set version back.
+   */
   void setProgress(FileSetStepProgress next) {
     progress = next;
   }

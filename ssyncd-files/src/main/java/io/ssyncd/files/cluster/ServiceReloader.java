@@ -75,12 +75,16 @@ final class ServiceReloader {
   }
 
   /**
-   * Reloads the service. Local edits must not prevent the service from loading a good version. They
-   * are therefore moved to conflict copies if they fail the check command, or if they make the
-   * reload of a successfully rolled-out version fail.
+   * Reloads the service that reads the file set. Local edits must not stop the service from loading
+   * a good version, so they are moved to conflict copies in two cases:
    *
-   * @param retry whether this reload failed before; the edits are then not removed for a failed
-   *     reload, because they may be an operator's repair
+   * <ul>
+   *   <li>The edits fail the check command.
+   *   <li>The reload fails, although the version has already been rolled out successfully.
+   * </ul>
+   *
+   * @param retry whether this reload failed before; the second case then does not apply, because
+   *     the edits may be an operator's repair
    */
   private void reloadWithEdits(FileSetVersion current, boolean retry)
       throws IOException, RefusedException {

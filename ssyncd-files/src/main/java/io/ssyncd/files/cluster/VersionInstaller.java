@@ -108,7 +108,10 @@ final class VersionInstaller {
     reloadState.reset();
   }
 
-  /** Rebuilds the rollback copy if the live version's manifest is missing. The check is cheap. */
+  /**
+   * Rebuilds the stored copy of the installed version, which a rollback needs, if that version's
+   * manifest is missing from the blob store. Testing for the manifest is cheap.
+   */
   void ensureLiveManifest() {
     rollbackCopy.repairIfManifestMissing(liveManifest());
   }

@@ -185,9 +185,10 @@ final class BlobFileIndex {
   }
 
   /**
-   * Removes all blobs except the given ones from the index, and returns the files to pass to {@link
-   * #compact}. Files that were not indexed before are indexed but not returned until the next call,
-   * because the caller could not know the manifests that refer to them.
+   * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
+   * #compact}. A blob file that this call newly discovers is only indexed, and is returned by the
+   * next call. Its blobs may belong to a manifest that the caller did not know when it built {@code
+   * referenced}.
    */
   synchronized List<Path> retain(Collection<Hash> referenced) throws IOException {
     deleteStaleTempFiles();

@@ -32,7 +32,10 @@ import org.slf4j.LoggerFactory;
  * content is in a version or an operator dismisses it. Not thread-safe.
  */
 final class ConflictCopies {
-  /** With this many undismissed conflict copies, a member rejects changes that could add more. */
+  /**
+   * The limit on conflict copies (saved local edits) that no operator has dismissed. At this limit,
+   * the member rejects file set changes that could create more copies.
+   */
   static final int MAX_COPIES = 2 * TreeRules.MAX_FILES;
 
   /**
@@ -186,10 +189,12 @@ final class ConflictCopies {
   }
 
   /**
-   * Deletes the conflict copies whose content appears at the same path in the given successfully
-   * rolled-out version. Also stops reporting undone changes that this version repeats.
+   * Clears the conflict reports that a successfully rolled-out version has made obsolete. A
+   * conflict copy is deleted if the version has the same content at the same path. The report of an
+   * overwritten deletion, owner change or mode change is removed if the version contains that
+   * change.
    *
-   * @return false if some could not be cleared yet, so that the call must be repeated
+   * @return false if some reports could not be cleared yet, so that the call must be repeated
    */
   boolean deleteCopiesContainedIn(long version, Manifest proven) throws IOException {
     Map<String, TreeEntry> entries = proven.byPath();
@@ -201,8 +206,9 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undone().equals(UndoneChanges.describeState(entry))) {
-        // The version repeats a change that was undone earlier. Stop reporting that change only if
-        // the file on disk also has it, because an unpublished edit could undo it again.
+        // This version contains a deletion, owner change or mode change that was reported as
+        // overwritten. Remove the report only if the file on disk also has the change, because an
+        // unpublished edit could revert it again.
         if (each.undone().equals(stateOf(root.resolve(each.path())))) {
           redone.add(each);
         } else {

@@ -48,8 +48,8 @@ final class ConflictCopyIndex {
   }
 
   /**
-   * Adds a record unless the same conflict copy or overwritten change is already listed. The record
-   * is durable after {@link #sync}.
+   * Adds a record of a displaced local edit to the index, unless the index already lists that edit.
+   * The record is durable only after {@link #sync}.
    */
   void add(DisplacedEdit record) throws IOException {
     refresh();

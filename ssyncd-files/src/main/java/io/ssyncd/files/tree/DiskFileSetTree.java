@@ -306,7 +306,8 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean installVersion(
       long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException {
-    // A switch that discards edits must scan again, to find edits that inotify did not report.
+    // Do not reuse the last scan if this installation will discard local edits. A new scan also
+    // finds the edits that inotify did not report.
     FileSetScanResult last =
         version <= liveVersion()
                 || !cause.keepsNonConflictingEdits()
@@ -428,7 +429,8 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException {
-    // During an interrupted switch, a conflict copy may still be a hard link to the live file.
+    // Delete nothing while the installation of a version is unfinished, because a conflict copy may
+    // then still be a hard link to the live file.
     return !markers.isSwitchInProgress() && conflictCopies.deleteCopiesContainedIn(version, proven);
   }
 

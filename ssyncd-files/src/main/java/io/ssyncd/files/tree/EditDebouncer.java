@@ -13,12 +13,17 @@ import java.util.function.LongSupplier;
 /**
  * Limits how long continuously changing files can delay the publication of other edits.
  *
- * <p>A <i>hold</i> begins with the first change, and normally ends with a scan after the quiet
- * period {@code settle}. If the hold reaches its time limit first, a scan is <i>forced</i>: it
- * withholds the paths that are open or have just changed, and the rest is published. The withheld
- * paths then count as <i>unstable</i>. Their changes start no further hold, so other edits are
- * published after the usual quiet period. Files with ever new names never become unstable in time,
- * so they cause one forced scan per time limit.
+ * <ol>
+ *   <li>The first file change starts a delay (a <i>hold</i>). Normally the delay ends with a scan,
+ *       once no file has changed for the quiet period {@code settle}.
+ *   <li>If the delay reaches its time limit first, a scan is <i>forced</i>. That scan publishes
+ *       everything except the paths that are open or have just changed.
+ *   <li>Those paths are marked <i>unstable</i>. Their later changes start no new delay, so other
+ *       edits are again published after the usual quiet period.
+ * </ol>
+ *
+ * <p>A program that keeps creating files under new names is never recognised as unstable in time.
+ * It causes one forced scan each time the limit is reached.
  *
  * <p>Used only by the file set's thread.
  */
@@ -51,8 +56,8 @@ final class EditDebouncer {
   private boolean forced;
 
   /**
-   * Whether files have kept changing without a quiet period since the wait for a quiet period last
-   * timed out.
+   * True from the moment that waiting for file changes to stop times out, until the directory next
+   * has a quiet period without changes.
    */
   private boolean continuouslyChanging;
 
@@ -139,9 +144,9 @@ final class EditDebouncer {
   }
 
   /**
-   * Returns whether a reload or {@code files write} may proceed without a changing path. A long
-   * {@code settle} setting does not extend this wait, because the leader rolls back a version whose
-   * reload is late.
+   * Returns whether a service reload or {@code ssyncdctl files write} may stop waiting for a path
+   * that keeps changing. This wait does not grow with the configured quiet period ({@code settle}),
+   * because the leader rolls back a version whose reload is late.
    */
   boolean mayProceedWithout(String path) {
     return mayPublishWithout(path)
@@ -169,7 +174,10 @@ final class EditDebouncer {
     return changing;
   }
 
-  /** Returns the published paths that are missing, but may be between a deletion and a rewrite. */
+  /**
+   * Returns the published paths that were deleted so recently that a program may be about to create
+   * them again. Their deletion must not be published yet.
+   */
   Set<String> recentlyDeletedPaths(FileSetScanResult found, Manifest base) {
     Set<String> deleted = new HashSet<>();
     if (continuouslyChanging || !unstablePaths.isEmpty()) {

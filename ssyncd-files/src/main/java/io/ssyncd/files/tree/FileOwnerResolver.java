@@ -130,8 +130,8 @@ final class FileOwnerResolver {
     int bit = 0400;
     for (PosixFilePermission each :
         PosixFilePermission
-            // The enum constants are in the order of the mode bits, starting with the owner's read
-            // bit.
+            // The PosixFilePermission constants are declared in the order of the mode bits,
+            // starting with the owner's read bit (0400).
             .values()) {
       if ((mode & bit) != 0) {
         all.add(each);

@@ -23,12 +23,13 @@ final class FileSetExcludeRules {
       Pattern.compile(
           String.join(
               "|",
-              "\\..*\\.sw[a-z]", // Swap files of vim and nano.
-              VIM_PROBE_NAME, // vim creates this file to test whether the directory is writable.
-              ".+~", // Backup files of vim, emacs and nano.
-              "#.*#", // Auto-save files of emacs.
-              "\\.#.*", // Lock files of emacs, which are dangling symbolic links.
-              "\\.certbot\\.lock", // certbot keeps this lock file open while its deploy hooks run.
+              "\\..*\\.sw[a-z]", // .NAME.swp and similar names are swap files of vim and nano.
+              // vim creates a file named 4913 to test whether the directory is writable.
+              VIM_PROBE_NAME,
+              ".+~", // NAME~ is a backup file of vim, emacs or nano.
+              "#.*#", // #NAME# is an auto-save file of emacs.
+              "\\.#.*", // .#NAME is a lock file of emacs, which is a dangling symbolic link.
+              "\\.certbot\\.lock", // certbot keeps .certbot.lock open while its deploy hooks run.
               ".*\\.dpkg-(new|tmp)"));
 
   private final List<Pattern> names;

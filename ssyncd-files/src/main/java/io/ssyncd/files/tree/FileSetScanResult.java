@@ -121,14 +121,18 @@ final class FileSetScanResult {
   }
 
   /**
-   * Ignores sticky bits, for a scan that is only checked and not published. A sticky bit does not
-   * affect the check command, and discarding the edits would not remove it.
+   * Clears the error about a directory with the sticky bit. Call this when the scanned files are
+   * only passed to the check command and not published. The sticky bit does not affect that
+   * command, and discarding the local edits would not remove the bit.
    */
   void tolerateStickyBits() {
     stickyBitError = null;
   }
 
-  /** Records why the directory can neither be published nor be replaced by a version. */
+  /**
+   * Records an error that prevents both publishing the scanned directory and installing a file set
+   * version in it.
+   */
   void markUnreplaceable(RefusedException error) {
     markUnpublishable(error);
     if (replaceError == null) {

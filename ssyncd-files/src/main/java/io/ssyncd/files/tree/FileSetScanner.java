@@ -124,8 +124,9 @@ final class FileSetScanner {
       if (excludes.isExcluded(path)) {
         boolean unused = named && found.ignored.add(path);
         if (excludes.isVimProbe(path) && hasContent(file)) {
-          // This is a user's file with the name of vim's temporary test file. It cannot be
-          // published, because members of release 1.0.0 ignore that name.
+          // The file is named 4913, like vim's temporary test file, but it has content and so
+          // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
+          // that name.
           found.addMisnamed(path, Cause.RESERVED);
         }
       } else if (!named) {

@@ -140,8 +140,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Returns whether the result of the last scan can still be published. That is the case if no file
-   * has changed since, or if the wait for a quiet period has timed out.
+   * Returns whether the result of the last directory scan may still be published. This is true if
+   * no file has changed since that scan, or if files kept changing for so long that publishing no
+   * longer waits for them.
    */
   boolean isScanCurrent() {
     processEvents();
@@ -161,8 +162,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Processes the pending inotify events without ending the wait for a quiet directory, because the
-   * running scan may still find an open file.
+   * Processes the pending inotify events during a directory scan. Unlike {@link #processEvents}, it
+   * keeps the timer running that limits how long publishing is delayed, because the scan may still
+   * find a file that is open for writing.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {
@@ -203,9 +205,9 @@ final class FileSetWatcher implements Closeable {
       while (true) {
         signalledKeys.add(from.take());
         listener.run();
-        Thread.sleep(
-            EVENT_PAUSE
-                .toMillis()); // Limit the callback rate, because a program may write continuously.
+        // The sleep limits how often the listener runs, because a program may write files
+        // continuously.
+        Thread.sleep(EVENT_PAUSE.toMillis());
       }
     } catch (ClosedWatchServiceException | InterruptedException e) {
       log.debug("Stopped watching {} for changes.", root, e);
@@ -270,7 +272,8 @@ final class FileSetWatcher implements Closeable {
     processEvents();
     scanBeganQuiet = isQuiet();
     debouncer.onScanStart(scanBeganQuiet);
-    // A scan that skips changing files must be repeated once they stop changing.
+    // If this scan skips files that are still changing, leave the directory marked as changed, so
+    // that it is scanned again once those files stop changing.
     changed = debouncer.isContinuouslyChanging() && !scanBeganQuiet;
     unstablePathChanged = false;
     scannedNanos = nanoClock.getAsLong();
@@ -314,7 +317,7 @@ final class FileSetWatcher implements Closeable {
       // Registering an already watched directory returns its existing key.
       to.add(directory.register(by, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
-      markChanged(); // The directory was deleted after the scan, which counts as a change.
+      markChanged(); // The directory to watch was deleted after the scan, so schedule another scan.
     }
   }
 

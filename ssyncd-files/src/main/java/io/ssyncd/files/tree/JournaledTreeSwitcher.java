@@ -106,8 +106,8 @@ final class JournaledTreeSwitcher {
       if (installed.version() == 0) {
         cause = Cause.FIRST_VERSION;
       } else if (unfinished != null) {
-        // Do not merge, because the files of the interrupted switch would be mistaken for local
-        // edits.
+        // An earlier installation was interrupted. Do not merge local edits into the new version,
+        // because the partly installed files would be mistaken for such edits.
         cause = Cause.INTERRUPTED;
       } else if (isEmptied(installed, live)) {
         cause = Cause.EMPTIED;
@@ -140,7 +140,8 @@ final class JournaledTreeSwitcher {
     try {
       return scanner.scan(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
-      // The scan is refused only if the file set's directory is missing.
+      // The scanner throws RefusedException only if the file set's directory is missing, so report
+      // an I/O error.
       throw new IOException(e.getMessage(), e);
     }
   }
@@ -208,8 +209,9 @@ final class JournaledTreeSwitcher {
       SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // The member that published the very first version has no version marker yet, but its directory
-    // held that version's files. Use that version as the base of its edits.
+    // Local edits are normally found by comparing with the installed version. The member that
+    // published the file set's first version has none installed yet, so it compares with the
+    // incoming version, which was made from its own directory.
     boolean authored = installedVersion == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -225,8 +227,8 @@ final class JournaledTreeSwitcher {
                       .equals(UndoneChanges.describeState(unfinished.get(each.getKey()))));
     }
     if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
-      // The operator explicitly requested these files, so restoring a deleted file is not a
-      // conflict.
+      // An operator explicitly asked to install this version, so do not report a conflict when it
+      // brings back a locally deleted file.
       local.values().removeIf(UndoneChanges.DELETED::equals);
     }
     Cause cause = plan.cause().keepsNonConflictingEdits() ? Cause.CONFLICT : plan.cause();
@@ -234,8 +236,8 @@ final class JournaledTreeSwitcher {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
-      // Skip paths that were also deleted locally and then created again, because the new file
-      // supersedes the remote deletion.
+      // Do not report the incoming version's deletion of a path as overwritten if this member also
+      // deleted the path and then created it again. The new local file supersedes the deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());

@@ -173,8 +173,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns whether the path, or its nearest wanted ancestor, is a directory where the version has
-   * a file, or the reverse.
+   * Returns whether the disk has a directory where the target version has a file, or the reverse.
+   * If the target version lacks the path, the nearest parent path that the version contains is
+   * checked instead.
    */
   private boolean hasTypeConflict(String path) throws IOException {
     for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
@@ -247,8 +248,8 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns whether the scan found a directory and all of its wanted contents in their target
-   * state.
+   * Returns whether, at the time of the scan, a directory and all entries that the target version
+   * has below it already matched that version.
    */
   private boolean wasCompleteAtScan(TreeEntry directory) {
     String prefix = directory.path() + "/";
@@ -295,8 +296,9 @@ final class LiveDirectoryUpdate {
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the file now if it was not staged, as after a local edit since staging, or if it keeps
-    // a local owner or mode.
+    // Create the replacement file now in two cases. Either it was never staged, for example because
+    // the live file was edited after staging. Or the merge kept a local owner or mode, which the
+    // staged file lacks.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntry(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
@@ -309,8 +311,8 @@ final class LiveDirectoryUpdate {
     } else if (found != null
         && found.type()
             == entry
-                // The file was deleted after the scan, so report that the switch undoes the
-                // deletion.
+                // A user deleted the file after the scan. Installing the version brings it back, so
+                // report the deletion as overwritten.
                 .type()) {
       conflictCopies.recordUndoneChanges(
           Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
@@ -352,8 +354,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns the cause to record for a conflict copy. During a rollback, an edit that was not part
-   * of the rolled-back version counts as an ordinary conflict.
+   * Returns the reason to record when a local file is saved as a conflict copy. This is normally
+   * the reason for the version change. During a rollback, however, a file whose content is not from
+   * the rolled-back version is recorded as an ordinary conflict.
    */
   private Cause causeFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

@@ -56,8 +56,8 @@ final class PublishableTree {
   private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheld);
-    // If the locale cannot decode some names, the scan cannot tell which published files it has
-    // skipped.
+    // The scan skips file names that the JVM's locale cannot decode. Published files with such
+    // names must then keep their published state, instead of counting as deleted.
     boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
     for (TreeEntry entry : before.values()) {
       if (isWithheld(entry.path())

@@ -129,8 +129,8 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Copies the files into the blob store, and returns the tree without the continuously changing
-   * files that have changed since the scan.
+   * Copies the scanned files into the blob store, and returns the tree to publish. A file that is
+   * known to change continuously, and has changed again since the scan, is left unpublished.
    *
    * @throws RefusedException if any other file has changed since the scan
    */
@@ -145,9 +145,9 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Copies all files into the blob store, including the unpublishable ones, and returns the
-   * manifest of what the service would read. An unpublishable file that has changed since the scan
-   * counts as unedited.
+   * Copies all scanned files into the blob store, including those that cannot be published. Returns
+   * a manifest of the files that the service would read at a reload. If an unpublishable file has
+   * changed since the scan, the manifest has its published state instead.
    */
   Manifest storeContentsIncludingWithheld(
       PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
@@ -167,8 +167,8 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Returns whether a file changed between two scans. Continuously changing files, which a reload
-   * no longer waits for, do not count.
+   * Returns whether any file changed between two scans. Files that have been changing for so long
+   * that a service reload no longer waits for them are ignored.
    */
   boolean hasEditsBetween(FileSetScanResult earlier, FileSetScanResult later) {
     Set<String> edited = new HashSet<>(earlier.entries.keySet());

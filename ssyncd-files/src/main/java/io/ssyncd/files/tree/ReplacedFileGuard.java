@@ -65,8 +65,9 @@ final class ReplacedFileGuard {
       throws IOException {
     writeObserver.beforeWrite("discard " + path);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-      // Check for a writer before reading the attributes. A writer that closes the file in between
-      // has already changed the modification time.
+      // Test whether the file is open for writing before reading its attributes. In this order no
+      // write is missed: a writer that has already closed the file has also changed its
+      // modification time.
       boolean open = isOpenForWriting();
       FileStat current = FileStat.of(file);
       if (scanned != null

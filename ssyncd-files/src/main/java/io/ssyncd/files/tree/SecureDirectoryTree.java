@@ -108,8 +108,9 @@ final class SecureDirectoryTree implements Closeable {
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
     inheritLiveAcl(root.resolve(path), metadataTree.root.resolve(source));
-    // Rename the staged file first. If the exchange left the replaced file under the staged name,
-    // crash recovery would mistake it for the new version's file.
+    // Move the staged file to the name OUTGOING before exchanging it with the live file. A direct
+    // exchange would leave the old live file in the staging directory, where crash recovery would
+    // mistake it for the new version's file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parent(path);

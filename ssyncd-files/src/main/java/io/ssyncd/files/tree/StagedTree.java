@@ -212,7 +212,7 @@ final class StagedTree {
     owners.setOwnerAndMode(view, entry);
     if (entry.type() == Type.FILE) {
       FileTime modified = FileTime.fromMillis(entry.modifiedMs());
-      // Pass both times, because Java otherwise makes an extra system call to read the missing one.
+      // Set the access time too, because Java otherwise makes an extra system call to read it.
       view.setTimes(modified, FileTime.from(Instant.now()), null);
     }
   }
@@ -264,8 +264,9 @@ final class StagedTree {
   }
 
   private static void delete(Path staged) throws IOException {
-    // Delete the mount point first. If the live directory were still mounted there, this would fail
-    // before any live file is deleted.
+    // The live directory is mounted on this subdirectory while the check command runs. Delete the
+    // subdirectory first: if the mount still existed, this call would fail before the recursive
+    // deletion could reach any live file.
     Files.deleteIfExists(staged.resolve(TreeRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }

@@ -11,11 +11,13 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * Specifies how a version switch treats local edits. The plan is stored next to the journal, so
- * that crash recovery makes the same decisions. It is a separate file because the journal keeps the
- * format of release 1.0.0.
+ * Specifies how local edits are treated when the live directory is changed to another file set
+ * version. The plan is stored on disk, so that crash recovery makes the same decisions. It has its
+ * own file next to the journal of the change, because the journal must keep the format of ssyncd
+ * 1.0.0.
  *
- * @param preserveBase whether the previous version's files count as this member's edits
+ * @param preserveBase whether files that match the previously installed version also count as this
+ *     member's local edits
  */
 record SwitchPlan(long version, Cause cause, boolean preserveBase) {
   /**

@@ -145,8 +145,8 @@ final class SessionHash {
   }
 
   /**
-   * Like {@link #forEach}, but suppresses almost all bucket merges, so that the action can remove
-   * many entries.
+   * Visits every entry like {@link #forEach}, but almost never shrinks the hash table meanwhile, so
+   * that the action can remove many entries.
    */
   void forEachWithoutShrinking(Consumer<Entry> action) {
     mergeLoad = 0;

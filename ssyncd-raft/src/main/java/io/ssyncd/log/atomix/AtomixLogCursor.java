@@ -20,13 +20,18 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads Atomix's log in slices on the Raft thread, because reading a memory-mapped segment while it
- * is unmapped crashes the process. After each slice, the cursor peeks at the next entry so that
- * Atomix's reader is positioned in the segment that holds that entry. Compaction can then relocate
- * the reader safely, see {@link ReaderSafeCompaction}.
+ * Reads Atomix's log in small slices on the Raft thread. On another thread, a memory-mapped segment
+ * could be unmapped during the read, which crashes the process.
+ *
+ * <p>After each slice, the cursor peeks at the next entry, which moves Atomix's reader into that
+ * entry's segment. {@link ReaderSafeCompaction} relies on this to reposition the reader safely
+ * during log compaction.
  */
 final class AtomixLogCursor implements LogCursor {
-  /** Limits a slice to what the Raft thread can read in one or two milliseconds. */
+  /**
+   * The maximum number of bytes that the cursor reads at a time, so that a read occupies the Raft
+   * thread for only one or two milliseconds.
+   */
   static final int MAX_SLICE_BYTES = 256 * 1024;
 
   static final int MAX_SLICE_ENTRIES = 512;
@@ -36,6 +41,8 @@ final class AtomixLogCursor implements LogCursor {
   private @Nullable RaftLogReader reader;
 
   /**
+   * Creates a cursor over the committed log entries.
+   *
    * @param raftServer the server whose log is read, or null if it is not running
    * @param timeout how long a read may wait for the Raft thread
    */

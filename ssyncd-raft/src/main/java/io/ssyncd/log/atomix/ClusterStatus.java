@@ -34,6 +34,8 @@ final class ClusterStatus {
   private final AppliedIndex applied;
 
   /**
+   * Creates the status reporter of the local member.
+   *
    * @param maxCommitAge the time without a commit after which the status reports that there is no
    *     quorum
    */
@@ -54,7 +56,10 @@ final class ClusterStatus {
     this.applied = applied;
   }
 
-  /** Implements {@link io.ssyncd.log.ReplicatedLog#status}. */
+  /**
+   * Returns the local member's Raft role, leader, term and log indexes, and whether it has a
+   * quorum.
+   */
   LogStatus status() {
     RaftView view = raftServer.view();
     long appliedIndex = raftServer.appliedIndex(applied.get());
@@ -79,7 +84,9 @@ final class ClusterStatus {
     return lastContact.hadQuorumContactWithin(raftServer.voters(), config.member(), window);
   }
 
-  /** Implements {@link io.ssyncd.log.ReplicatedLog#members}. */
+  /**
+   * Returns all known cluster members, including the local one, with their roles and reachability.
+   */
   List<LogMember> members() {
     RaftView view = raftServer.view();
     List<String> voters = raftServer.voters();

@@ -153,7 +153,8 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.ledgers().votes(),
             dependencies.guards());
-    // Restrict the log directory to its owner, because Atomix creates world-readable files.
+    // Despite its name, OwnFiles.close removes the group and other permissions from the log
+    // directory. This is needed because Atomix creates world-readable files.
     OwnFiles.close(config.directory());
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());

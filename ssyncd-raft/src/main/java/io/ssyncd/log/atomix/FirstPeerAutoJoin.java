@@ -42,6 +42,8 @@ final class FirstPeerAutoJoin implements JoinService {
   private boolean addInProgress;
 
   /**
+   * Creates the handler for join requests.
+   *
    * @param proposeChange proposes a membership change, and completes when it is committed
    */
   FirstPeerAutoJoin(
@@ -70,8 +72,8 @@ final class FirstPeerAutoJoin implements JoinService {
       Introduction joinRequest, InetAddress localAddress) {
     if (!ADDRESS.matcher(joinRequest.address().host()).matches()
         || isWildcardAddress(joinRequest.address())) {
-      // Reject host names, which every member would have to resolve, and wildcard addresses, at
-      // which each member would reach itself.
+      // The joining host must give a concrete IP address. Every member would have to resolve a host
+      // name, and a member that connects to a wildcard address such as 0.0.0.0 would reach itself.
       throw new IllegalArgumentException("the join request does not contain a usable address");
     }
     SortedMap<String, MemberAddress> members = membership.memberList().members();

@@ -51,11 +51,14 @@ final class ForceNewCluster {
       ChecksummedFile copy = ConfigurationFile.backupFile(config.directory());
       byte[] storedConfiguration = copy.read();
       if (storedConfiguration == null) {
-        return; // This member never belonged to a cluster, so there is no membership to rewrite.
+        // No Raft configuration is stored, so this member never belonged to a cluster and has no
+        // membership to rewrite.
+        return;
       }
       Serializer serializer = Serializer.using(RaftTypes.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
-      // The new member list must supersede every membership change that is already in the log.
+      // Give the new member list an index at least as high as that of every existing membership
+      // change, so that replaying the log cannot override the list.
       long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(config.member(), config.self());

@@ -22,7 +22,10 @@ import org.slf4j.LoggerFactory;
 final class LeadershipTransfer {
   private static final Logger log = LoggerFactory.getLogger(LeadershipTransfer.class);
 
-  /** The default ranking of successors, which prefers the alphabetically first name. */
+  /**
+   * The default ranking of candidates for a leadership transfer. The greatest element is chosen, so
+   * the reverse order prefers the alphabetically first name.
+   */
   static final Comparator<LogMember> BY_NAME =
       Comparator.comparing(LogMember::name, Comparator.reverseOrder());
 

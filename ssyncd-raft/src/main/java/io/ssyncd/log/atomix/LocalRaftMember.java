@@ -296,9 +296,10 @@ final class LocalRaftMember {
   }
 
   /**
-   * Returns whether this member had recent contact with the given leader or, if it is that leader
-   * itself, with a quorum. Within that time, followers reject pre-votes, so no election can be
-   * caused by a timeout.
+   * Returns whether this member had contact with the given leader within about one election
+   * timeout. If this member is that leader, returns whether it had such contact with a quorum.
+   * While the contact is that recent, followers reject pre-votes, so an election timeout cannot
+   * cause an election.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());

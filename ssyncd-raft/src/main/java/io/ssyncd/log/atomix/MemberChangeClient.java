@@ -55,8 +55,9 @@ final class MemberChangeClient {
   }
 
   /**
-   * Requests a membership change, and completes when it is committed. See {@link
-   * io.ssyncd.log.ReplicatedLog#addMember} for the failures.
+   * Asks the leader for a membership change, and completes when the change is committed. Fails with
+   * {@link LogUnavailableException} after a timeout or while another change is in progress, and
+   * with {@link IllegalArgumentException} if the change is invalid.
    */
   CompletableFuture<Void> requestChange(MemberListChange change, boolean force) {
     CompletableFuture<Void> done = new CompletableFuture<>();
@@ -135,8 +136,8 @@ final class MemberChangeClient {
         && pending.outcomeUnknown().get()
         && pending.change() instanceof MemberListChange.Remove remove
         && !member.isMember(remove.name())) {
-      // The retry was rejected only because an earlier attempt, whose response was lost, had
-      // already removed the member.
+      // Report success. An earlier attempt removed the member, but its response was lost, so the
+      // leader rejected this retry.
       pending.done().complete(null);
       return;
     }

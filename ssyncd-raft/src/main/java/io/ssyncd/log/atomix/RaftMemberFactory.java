@@ -37,6 +37,8 @@ final class RaftMemberFactory {
   private final LogSyncer.@Nullable Disk disk;
 
   /**
+   * Creates a factory for the local Raft member.
+   *
    * @param disk syncs the log before entries are acknowledged, or null if fsync is disabled
    */
   RaftMemberFactory(

@@ -41,8 +41,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerContext extends RaftContext {
   /**
-   * A load monitor that always reports high load, which stops Atomix from taking its own snapshots.
-   * The monitor's constructor requires a thread context, which is closed right after construction.
+   * A load monitor that always reports high load. Atomix postpones its own snapshots under high
+   * load, so this disables them. The thread context that the monitor's constructor requires is not
+   * needed later, and is closed immediately.
    */
   private final LoadMonitor highLoadMonitor;
 
@@ -110,8 +111,8 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public RaftLogWriter getLogWriter() {
-    // Atomix's own writer is returned while the superclass constructor runs, because the guarded
-    // writer does not exist yet.
+    // The superclass constructor calls this method before the writer field is set, and then gets
+    // Atomix's default log writer.
     return writer == null ? super.getLogWriter() : writer;
   }
 

@@ -29,8 +29,9 @@ public final class Threads {
   }
 
   /**
-   * Returns an unstarted thread that is a daemon only if the calling thread is one. Use it where
-   * the flag does not matter, as for a shutdown hook or a thread that the caller waits for.
+   * Returns an unstarted thread that inherits the daemon status of the calling thread. Use this
+   * method where the daemon status does not matter, as for a shutdown hook or a thread that the
+   * caller waits for.
    */
   public static Thread newThread(String name, Runnable task) {
     return new Thread(task, name);

@@ -24,7 +24,10 @@ public final class AtomicFile {
   public enum Sync {
     /** Nothing is synced. After a power failure the file may be old, empty or incomplete. */
     NONE,
-    /** The content is synced before the rename. The file is complete, but may be the old one. */
+    /**
+     * The content is synced before the rename. After a power failure the file is complete, but may
+     * still have its old content.
+     */
     CONTENT,
     /** The directory is also synced after the rename, so the new content is durable on return. */
     CONTENT_AND_DIRECTORY
@@ -47,7 +50,11 @@ public final class AtomicFile {
     replace(file, temporary, content, sync, () -> {});
   }
 
-  /** Like {@link #replace(Path, Path, byte[], Sync)}, with an extra step before the rename. */
+  /**
+   * Replaces or creates {@code file} by writing and renaming {@code temporary}. Runs {@code
+   * beforeRename} once the temporary file is complete. A leftover temporary file is overwritten,
+   * and a new one gets mode 0600.
+   */
   public static void replace(
       Path file, Path temporary, byte[] content, Sync sync, BeforeRename beforeRename)
       throws IOException {

@@ -145,7 +145,8 @@ public final class DataDirectory implements AutoCloseable {
     try {
       return channel.tryLock();
     } catch (OverlappingFileLockException e) {
-      return null; // Another member in this JVM holds the lock.
+      // This exception means that another member in the same JVM holds the directory lock.
+      return null;
     }
   }
 

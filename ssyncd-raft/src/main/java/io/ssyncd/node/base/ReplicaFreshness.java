@@ -19,8 +19,8 @@ public final class ReplicaFreshness {
     this.directory = directory;
     this.upToDateAtMs = directory.readUpToDateAtMs().orElse(0);
     this.index = directory.readUpToDateIndex();
-    // Treat the loaded time as already saved, so that the file is rewritten only after this process
-    // has caught up.
+    // The timestamp was just loaded from disk and needs no saving. The file is rewritten only after
+    // this process has caught up with the Raft log.
     this.savedAtMs = upToDateAtMs;
   }
 

@@ -87,8 +87,8 @@ public final class TaskQueue {
     }
     List<Runnable> waiting = new ArrayList<>();
     thread.getQueue().drainTo(waiting);
-    // The queued tasks were just cancelled without running, so the closing action is the thread's
-    // last task.
+    // Run the queued tasks on the calling thread. The queue is closed, so each task is cancelled
+    // instead of doing its work, and its future completes.
     waiting.forEach(Runnable::run);
     thread.execute(finalAction);
     thread.shutdown();

@@ -133,7 +133,8 @@ public final class LeaderClockOffset {
     long ahead = aheadOfMonotonicMs - localWallOffsetMs;
     long slack = Math.max(MIN_CORRECTION.toMillis(), error.toMillis());
     long wanted = Math.abs(ahead) <= slack ? 0 : ahead;
-    // Ignore small changes of the estimate, because each change rewrites every kernel entry.
+    // Ignore small changes of the clock offset, because every new offset makes the next write
+    // update the timestamp of every kernel entry.
     if (Math.abs(wanted - aheadMs) > slack) {
       setOffset(wanted);
     }

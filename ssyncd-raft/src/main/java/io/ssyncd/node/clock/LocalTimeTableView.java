@@ -65,8 +65,9 @@ public final class LocalTimeTableView implements TableView {
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
-    // HostClock rounds small clock errors to zero. In that case, the measured offset to the
-    // leader's clock is the more precise correction.
+    // HostClock reports a small difference from cluster time as zero. If it does, and the leader's
+    // clock is also close to this host's, use the measured offset to the leader's clock, which is
+    // more precise.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
   }
 

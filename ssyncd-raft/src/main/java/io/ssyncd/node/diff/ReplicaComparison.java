@@ -121,7 +121,8 @@ final class ReplicaComparison {
       try {
         byte[] unused = sender.send(member, new DiffRequest.Done(request));
       } catch (LogUnavailableException e) {
-        // The member releases its frozen copy automatically after one minute.
+        // Ignore the failed request, because the member discards its copy of the replicated state
+        // after one minute anyway.
       }
     }
   }

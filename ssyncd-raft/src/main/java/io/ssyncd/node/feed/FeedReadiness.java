@@ -43,8 +43,8 @@ public final class FeedReadiness {
   private boolean failed;
 
   /**
-   * The count of failed writes at the last time when the endpoint reported a problem with this
-   * host. Failures up to this count are attributed to that problem.
+   * The number of failed writes so far that are explained by a host problem which the endpoint
+   * reported, such as a missing map. Updated whenever the endpoint reports such a problem.
    */
   private long explainedFailures;
 

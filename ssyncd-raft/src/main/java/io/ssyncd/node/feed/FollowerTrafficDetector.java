@@ -75,8 +75,9 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed local) {
-    // If the source supports standby mode, standby sync writes to the proxy even during client
-    // traffic. Count only client events, so that those writes are not mistaken for traffic.
+    // A source that can forward a follower's sessions lets standby sync write to its proxy even
+    // during client traffic. For such a source, count only the events that clients cause, so that
+    // ssyncd's own writes are not mistaken for traffic.
     boolean standby = local.standby().isSupported();
     long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     TrafficSample before = samples.get(local.feed());

@@ -248,8 +248,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Requests a full comparison from the source. Called when changes were dropped and capacity is
-   * available again.
+   * Makes the source compare all local records with the replicated state and report the
+   * differences. Called when changes were dropped and there is space for them again.
    */
   void resync() {
     if (phase == Phase.INGESTING) {
@@ -259,8 +259,8 @@ public final class LeaderFeed {
 
   /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
   private void onProxyRestarted() {
-    // Restore the sessions even if ingest is paused, because ingest would otherwise resume later
-    // from an empty proxy.
+    // Sessions are restored both while ingest runs (INGESTING) and while it is paused (WRITTEN). A
+    // paused ingest would otherwise resume later from an empty proxy.
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }

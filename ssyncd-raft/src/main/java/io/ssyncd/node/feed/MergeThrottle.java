@@ -10,15 +10,21 @@ import java.time.Duration;
  */
 final class MergeThrottle {
   /**
-   * The length of the window in which writes are allowed. It is long enough for the sessions
-   * forwarded during a handover.
+   * The length of one write window, during which forwarded sessions may be written to a busy Pound.
+   * The window is long enough for all sessions that are forwarded during a handover.
    */
   static final Duration WINDOW = Duration.ofSeconds(10);
 
-  /** The shortest time from the start of one window to the start of the next. */
+  /**
+   * The shortest time between the starts of two windows in which forwarded sessions may be written
+   * to a busy Pound.
+   */
   static final Duration PERIOD = Duration.ofMinutes(10);
 
-  /** A proxy with fewer client events per second is not throttled. */
+  /**
+   * The rate of client events per second from which a proxy counts as busy. Only writes to a busy
+   * proxy are throttled.
+   */
   private static final int BUSY_EVENTS_PER_SECOND = 10;
 
   private static final Duration MIN_SAMPLE = Duration.ofSeconds(1);

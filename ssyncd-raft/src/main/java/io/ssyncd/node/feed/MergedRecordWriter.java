@@ -70,8 +70,9 @@ final class MergedRecordWriter {
   }
 
   /**
-   * Returns the number of records left to write, or 0 while throttled. Otherwise sessions from
-   * health checks would keep a serving leader in the catching-up state.
+   * Returns the number of forwarded records that remain to be written. Returns 0 while writes are
+   * throttled, because a steady stream of forwarded health-check sessions would otherwise make a
+   * working leader report "catching up" indefinitely.
    */
   private long countUnwrittenRecords() {
     return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
@@ -152,8 +153,8 @@ final class MergedRecordWriter {
   }
 
   /**
-   * Looks up the records just before the write, so that a record that was deleted meanwhile is left
-   * out.
+   * Returns the current replicated records with the given keys. Called just before a write, so that
+   * records deleted since they were queued are left out.
    */
   private List<SessionRecord> currentRecords(Set<SessionKey> keys) {
     return keys.stream().map(table::get).filter(Objects::nonNull).toList();

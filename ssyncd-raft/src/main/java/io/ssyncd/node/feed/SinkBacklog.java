@@ -23,8 +23,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * The number of written records that count as one sample of the write speed. A smaller write is
-   * dominated by fixed costs, so it may only lower the estimated time per record.
+   * A write contributes one sample to the write-speed estimate for every this many records. Fixed
+   * costs dominate a smaller write, so a smaller write is sampled only if it lowers the estimated
+   * time per record.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -51,15 +52,16 @@ final class SinkBacklog {
   private long recordNanos;
 
   /**
-   * The number of record changes since replication started, and how many of them have been written
-   * locally.
+   * The number of record changes since replication started. The field {@link #written} counts how
+   * many of these changes have reached the local proxy or kernel.
    */
   private long changes;
 
   private long written;
 
   /**
-   * How often Pound or the kernel lost its records, and how many of those losses have been
+   * How often Pound or the kernel has lost all its records. Starts at 1, because the sink must be
+   * filled initially. The field {@link #refills} counts how many of these losses a write has
    * repaired.
    */
   private long losses = 1;

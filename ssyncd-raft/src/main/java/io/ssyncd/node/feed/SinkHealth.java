@@ -85,7 +85,10 @@ public final class SinkHealth {
     transitionTo(SinkState.WRITING);
   }
 
-  /** Stops tracking the promotion's write, and resets the state if it is still WRITING. */
+  /**
+   * Forgets the write that this member started as a new leader, and changes the sink's state from
+   * WRITING back to IDLE. Any other state is kept.
+   */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
     resetIfInState(SinkState.WRITING);
@@ -166,9 +169,10 @@ public final class SinkHealth {
   }
 
   /**
-   * Records a write that ended early, without entering the FAILED state. If a promotion's write was
-   * aborted, other writes may update the sink's state again, because the promotion may not retry
-   * soon.
+   * Records the error of a write that ended early, without putting the sink into the FAILED state.
+   * A new leader's write normally stops other writes from changing the sink's state. That
+   * restriction ends if the leader's write is the aborted one, because its retry may be a long time
+   * away.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
@@ -219,7 +223,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // The status is unchanged, so no other write has finished during the scan.
+              // Comparing the status proves that no other write finished while the records were
+              // scanned.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }

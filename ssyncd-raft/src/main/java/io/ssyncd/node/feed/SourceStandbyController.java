@@ -12,23 +12,26 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a source runs in standby mode, in which it forwards records that local clients
- * create to the leader. A proxy sends events, so it is in standby mode whenever it is not
- * ingesting. Other sources poll, so they are in standby mode only while this host holds the VIP,
- * and briefly after it held the VIP or ingested.
+ * Decides when a source runs in standby mode, in which the records that local clients create are
+ * forwarded to the leader.
+ *
+ * <p>A proxy pushes its changes as events, so its source is in standby mode whenever it is not
+ * ingesting for this member as the leader. Kernel sources must poll, so they are in standby mode
+ * only while this host holds the VIP, and briefly after the host held the VIP or ingested.
  *
  * <p>Only the node thread changes the mode.
  */
 public final class SourceStandbyController {
   /**
-   * A source that starts also reports the records that were used within this time before its start,
-   * because the VIP's arrival is detected with a delay (it is polled twice a second).
+   * When a source starts, it also reports the records that clients used this long before the start.
+   * Clients may arrive before the source starts, because the VIP's location is polled only twice a
+   * second.
    */
   private static final Duration STARTUP_REPORT_WINDOW = Duration.ofMillis(1500);
 
   /**
-   * How long a source keeps polling after the VIP has left. This covers a handover and one more
-   * listing of a large kernel table.
+   * How long a source keeps polling the kernel after the VIP has left this host. The time is enough
+   * for a leadership handover plus one more complete read of a large kernel table.
    */
   private static final Duration LINGER = Duration.ofSeconds(15);
 
@@ -38,8 +41,9 @@ public final class SourceStandbyController {
     void requeue(SessionRecord record);
 
     /**
-     * Returns false if the latest records were discarded because this host lacks the VIP, or were
-     * refused by the leader.
+     * Returns whether local records are currently reaching the leader. Returns false if the leader
+     * refused the latest records, or if they were discarded because this host does not hold the
+     * VIP.
      */
     boolean isForwarding();
 
@@ -63,8 +67,9 @@ public final class SourceStandbyController {
   private boolean vipKnown;
 
   /**
-   * The time since which the source has run continuously in any mode, in the clock that its records
-   * use.
+   * The time in milliseconds since which the source has reported changes without interruption,
+   * whether as a standby or as the leader. Uses the same clock as the timestamps of the source's
+   * records.
    */
   private long sinceMs;
 

@@ -98,8 +98,8 @@ final class StandbyFeedSync {
    */
   synchronized void onEmptied(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
-      // Pound or the kernel lost its records, so all of them must be written again, as in the
-      // initial sync.
+      // Count at least one change as unwritten, so that a write becomes due and restores the
+      // records that Pound or the kernel lost.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
@@ -170,7 +170,8 @@ final class StandbyFeedSync {
     if (reports == null) {
       fullSyncNeeded = true;
     } else {
-      // Keep reporting a lag while the sink is missing records that it refused.
+      // Mark the changes as written only if no records are missing from the sink, so that the
+      // status keeps showing a lag while the sink refuses records.
       writtenChangeCount =
           local.health().describeMissingRecords() == null
               ? changeCountAtWriteStart
@@ -187,7 +188,8 @@ final class StandbyFeedSync {
   /** Updates the count of client events and returns whether it changed within the given window. */
   boolean hasRecentTraffic(long seen, long nowNanos, Duration window) {
     if (trafficNanos == null || seen != traffic) {
-      // Ignore client events from before this member became a follower.
+      // The first call only records the event count as a baseline, because those client events
+      // predate this member's becoming a follower.
       boolean first = trafficNanos == null;
       trafficNanos = first ? nowNanos - window.toNanos() : nowNanos;
       traffic = seen;

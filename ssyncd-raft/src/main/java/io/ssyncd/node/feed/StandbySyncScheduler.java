@@ -151,8 +151,8 @@ public final class StandbySyncScheduler implements TableListener {
       String why = local.standby().isSupported() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
-        // The failure state was reset above, because the warning not-kept-current already reports
-        // paused writes. The next line still detects lost records while writes are paused.
+        // Clear an earlier write failure while writes are paused, because the warning
+        // not-kept-current already reports the pause.
         local.health().resetIfInState(SinkState.FAILED);
       }
       feed.onEmptied(local.sink().pollEmptiedScopes(), now);

@@ -45,8 +45,10 @@ final class LogReplayFilter {
   }
 
   /**
-   * Returns whether this batch proves that the batches at the start of the log were stale. If so,
-   * discards the epoch assumed from them.
+   * Returns whether this batch shows that the first batches of the compacted log came from a
+   * deposed leader. That is the case if this batch has a newer epoch (leadership period) that began
+   * before the log's first index. If so, forgets the epoch that was inferred from those first
+   * batches.
    */
   boolean discardAssumedEpochIfStale(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;

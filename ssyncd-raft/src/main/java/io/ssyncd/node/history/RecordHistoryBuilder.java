@@ -55,7 +55,9 @@ final class RecordHistoryBuilder {
       liveKeys.remove(aliasKey);
     }
     if (change.record() != null || liveKeys.isEmpty()) {
-      addChange(change); // A delete is ignored if the record still exists under another key.
+      // A delete enters the history only when it removes the last key under which the record
+      // exists.
+      addChange(change);
     }
   }
 
@@ -75,7 +77,9 @@ final class RecordHistoryBuilder {
     SessionRecord after = change.record();
     boolean gone = change.what() != RecordChange.What.PUT && stateKnown && before == null;
     if (gone && after == null) {
-      return; // Deletions of an absent record were skipped above, so this change takes effect.
+      // Deleting a record that is already absent changes nothing, so the history omits the
+      // deletion.
+      return;
     }
     currentValue = after;
     if (after == null) {

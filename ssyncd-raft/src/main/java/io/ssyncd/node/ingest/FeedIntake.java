@@ -184,8 +184,8 @@ public final class FeedIntake implements Intake {
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
         if (!readable.test(kindOf(mutation))) {
-          // An unsupported kind stops the loop, because all changes from one source have the same
-          // kind.
+          // Some member does not support this record kind. Skip the remaining changes too, because
+          // all changes in this queue have the same kind.
           break;
         }
         if (!(mutation instanceof Mutation.Put put) || admissionFilter.test(put.session())) {

@@ -174,7 +174,8 @@ public final class IngestBatcher {
     thread.execute(
         () -> {
           drains.add(new DrainRequest(intake, done));
-          // A handover waits for the drain, so this call skips the pause between batches.
+          // Propose now instead of waiting out the pause between batches, because a leadership
+          // handover may be waiting for this queue to empty.
           proposeNextBatch();
           completeDrainRequests();
         });
@@ -220,8 +221,9 @@ public final class IngestBatcher {
   }
 
   private void pauseFor(long nanos) {
-    batchScheduled.set(
-        true); // The timer proposes the next batch, so sources need not wake this thread.
+    // Setting batchScheduled stops sources from waking this thread during the pause. The timer
+    // proposes the next batch.
+    batchScheduled.set(true);
     if (!pauseScheduled) {
       pauseScheduled = true;
       NodeLoop.Timer unused =
@@ -353,9 +355,9 @@ public final class IngestBatcher {
   }
 
   /**
-   * Triggers a resync for each ingest queue that has drained after an overflow. This also runs if a
-   * record limit rejected all queued changes, because the deletions that the overflow dropped must
-   * still be replicated.
+   * Triggers a full resync for each ingest queue that overflowed and now has space again. Must be
+   * called even if no batch was committed because a record limit rejected all queued changes. The
+   * overflow may have dropped deletions, which must still be replicated.
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {

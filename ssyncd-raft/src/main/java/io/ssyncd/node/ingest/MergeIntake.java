@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Proposes the records that any member collected while it was not ingesting as the leader. Lives
- * for one term. Thread-safe.
+ * Merges records that were created on standbys, or on this member before it began to ingest, into
+ * the replicated state by proposing them to the Raft log. The leader has one instance per term.
+ * Thread-safe.
  *
  * <p>Each record is compared with the replicated state when its batch is built, because every
  * earlier batch has been applied by then. Merged records come first in a batch, so that the

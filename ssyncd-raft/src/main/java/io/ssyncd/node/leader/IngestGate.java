@@ -5,9 +5,10 @@ import io.ssyncd.node.base.LeaderTerm;
 import java.time.Duration;
 
 /**
- * Decides whether the leader may ingest local changes. That requires a quorum, the VIP on this
- * host, and either completed writes to all sinks or an expired promotion deadline. Confined to the
- * node thread.
+ * Decides whether the leader may ingest, that is, replicate the changes of its local Pound and
+ * kernel. Ingest requires a quorum and the VIP on this host. In addition, the replicated records
+ * must have been restored to all sinks (Pound, xt_recent, nftables), or {@code promotion.deadline}
+ * must have passed. Confined to the node thread.
  */
 final class IngestGate {
   private final Duration deadline;
@@ -48,9 +49,10 @@ final class IngestGate {
   }
 
   /**
-   * Returns whether the leader may ingest from the sources whose sinks have been written.
+   * Returns whether the leader may replicate local changes of the farms, tables and maps to which
+   * it has already restored the replicated records.
    *
-   * @param verified whether all sinks have been written
+   * @param verified whether the records have been restored to all of them
    */
   boolean isOpen(LeaderTerm leaderTerm, boolean verified) {
     return quorum && vipHere && !closed && (verified || isPastDeadline(leaderTerm));
@@ -60,7 +62,10 @@ final class IngestGate {
     return System.nanoTime() - leaderTerm.electedNanos() >= deadline.toNanos();
   }
 
-  /** Returns why ingest is blocked, assuming that all sinks have been written. */
+  /**
+   * Returns why the leader may not replicate its local changes, assuming that it has finished
+   * restoring the records to Pound and the kernel.
+   */
   String blockedReason() {
     if (closed) {
       return "the daemon is shutting down";

@@ -44,7 +44,8 @@ public final class LeaderTermFactory implements PromotionDelegate {
   /**
    * @param loop the node thread
    * @param ingestThread the thread that batches and proposes changes
-   * @param clock the offset of the clock that timestamped the kernel records
+   * @param clock tracks the offset between this host's clock and the leader's clock that
+   *     timestamped the replicated kernel records
    */
   public LeaderTermFactory(
       NodeConfig config,

@@ -134,8 +134,8 @@ public final class LeadershipTransferCoordinator {
         return failUnavailable("no other member that could become leader is reachable");
       }
       // If the VIP follows the leader, refuse a successor that can serve fewer clients, because the
-      // transfer would cause an outage and be reversed. In other setups, the successor's proxy may
-      // be started on promotion.
+      // transfer would cause an outage and be reversed. If the VIP does not follow the leader,
+      // accept such a successor, because its proxy may only be started when it becomes leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

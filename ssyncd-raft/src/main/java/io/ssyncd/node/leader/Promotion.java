@@ -336,6 +336,7 @@ public final class Promotion {
    */
   public void tick(LogStatus status, boolean here) {
     if (leads && isElectedWithoutPromotion() && !mustNotLead.getAsBoolean() && !gate.isClosed()) {
+      // This member won the election while in maintenance mode and skipped the promotion.
       // Maintenance mode ended before another member took over, so start the promotion now.
       publishState(NodeState.FOLLOWER);
       startPromotion();

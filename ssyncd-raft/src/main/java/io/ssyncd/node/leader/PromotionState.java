@@ -68,8 +68,8 @@ public final class PromotionState {
       throw new IllegalStateException(
           "invalid promotion state change from " + before + " to " + next);
     }
-    // These transitions are logged at debug level, because an adjacent log line already informs the
-    // operator.
+    // Transitions to ELECTED, CAUGHT_UP and FOLLOWER are logged at debug level, because an adjacent
+    // log line already informs the operator.
     boolean minor =
         next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
     log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);

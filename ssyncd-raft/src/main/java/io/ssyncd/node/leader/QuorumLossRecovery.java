@@ -80,8 +80,9 @@ public final class QuorumLossRecovery {
   private boolean servedBeforeCluster;
 
   /**
-   * Whether this host may have served clients before the cluster held any records. Once false, this
-   * flag never becomes true again.
+   * Whether this host may have been serving clients since before the cluster held any records.
+   * Cleared permanently once this member replicates as the leader, sees another leader serve
+   * clients, or finishes a recovery.
    */
   private boolean mayPredateCluster = true;
 
@@ -134,9 +135,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Returns whether this member served without a quorum and may have unreplicated sessions. Returns
-   * false if the current leader is better prepared, because this member would hand leadership
-   * straight back.
+   * Returns whether this member served clients without a quorum and should become leader to
+   * replicate those sessions. Returns false if the current leader is better prepared to serve
+   * clients, because this member would then hand leadership straight back.
    */
   public boolean hasUncommittedChanges() {
     return servedWithoutQuorum && !leaderIsBetterPrepared;
@@ -157,12 +158,13 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Advances the recovery. Call several times a second.
+   * Performs the next step of serving without a quorum, or of replicating the sessions from that
+   * time. Call several times a second.
    *
    * @param leaderIsBetterPrepared whether another member leads and would lose fewer sessions than
    *     this one
    * @param replicaWritten whether the local replica has been written to Pound and the kernel
-   * @param committed supplies a future that completes when all changes ingested so far are
+   * @param committed supplies a future that completes when all local changes queued so far are
    *     committed
    */
   public void tick(
@@ -232,7 +234,8 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // Sessions created from now on are unreplicated, even if the cluster already holds records.
+    // Clear the flag that ends the recovery as soon as the cluster holds records, because sessions
+    // created without a quorum must be replicated in any case.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.with(
@@ -287,8 +290,8 @@ public final class QuorumLossRecovery {
         && contents.isCaughtUp()
         && isLedByAnother(status)
         && quorumRestoredForNanos >= settleTime.toNanos()) {
-      // After a partition, two hosts may hold the VIP. The delay above has given keepalived time to
-      // resolve that.
+      // After a partition, two hosts may hold the VIP. keepalived has had time to resolve that,
+      // because the quorum has been back for the settle time.
       warning =
           WarningCatalogue.SERVED_ALONE.with(
               "This member served clients without a quorum. It is requesting leadership to"

@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TransferDelay {
   /**
-   * The maximum delay of a transfer. Committing the sessions takes about 3 s, and {@code ssyncdctl
-   * switch} times out after 10 s.
+   * The maximum delay of an operator's leadership transfer. A member needs about 3 s to commit the
+   * sessions that it created without a quorum, and the handover command {@code ssyncdctl switch}
+   * times out after 10 s.
    */
   private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 

@@ -39,8 +39,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the VIP holder is reachable. If so, the new leader waits twice as long for the holder
-   * to report that it is a follower.
+   * Whether the member that holds the VIP is reachable. A new leader waits for that member to
+   * report that it is a follower, and doubles this wait if the member is reachable.
    */
   private boolean holderReachable;
 

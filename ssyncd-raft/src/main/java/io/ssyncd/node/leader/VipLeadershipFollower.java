@@ -48,7 +48,8 @@ public final class VipLeadershipFollower {
    */
   public void tick(LogStatus status, boolean holds) {
     long now = System.nanoTime();
-    // Where the VIP follows the leader, a move that matches a change of leader is expected.
+    // If the VIP is configured to follow the leader, a VIP move that matches a change of leader is
+    // expected and does not count as flapping.
     boolean expected = !enabled && (holds ? self.equals(status.leader()) : isLedByAnother(status));
     holdDown.recordVipLocation(holds, expected, now);
     moves = holdDown.moveCount();

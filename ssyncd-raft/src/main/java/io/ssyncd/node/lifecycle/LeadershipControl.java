@@ -42,7 +42,11 @@ public final class LeadershipControl {
     this.onMaintenanceModeSet = onMaintenanceModeSet;
   }
 
-  /** See {@link SyncNode#transfer}. The transfer starts when {@link TransferDelay} allows it. */
+  /**
+   * Transfers leadership to the named member, or to the best successor if the name is null; see
+   * {@link SyncNode#transfer}. First waits briefly for any sessions that were created without a
+   * quorum to be committed; see {@link TransferDelay}.
+   */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
     CompletableFuture<Void> delay = transferDelay.whenTransferAllowed(member);
     return delay.isDone()
@@ -50,7 +54,10 @@ public final class LeadershipControl {
         : delay.thenCompose(elapsed -> transfers.transferTo(member));
   }
 
-  /** See {@link SyncNode#takeOutOfService}. Blocks while the setting is written to disk. */
+  /**
+   * Turns maintenance mode on or off; see {@link SyncNode#takeOutOfService}. Blocks while the
+   * setting is written to disk.
+   */
   public void setMaintenanceMode(boolean enabled) throws IOException {
     if (config.witness()) {
       throw new IllegalArgumentException(

@@ -391,8 +391,8 @@ public final class NodeComponents {
     return !config.promotion().following().leadership();
   }
 
-  // The following callbacks break construction cycles by forwarding to components that are created
-  // later.
+  // The following methods are passed to constructors as callbacks. Each delegates to a component
+  // that is created later, which breaks a cycle between the constructors.
 
   private Readiness vipReadiness() {
     return vipMonitor.readiness(track.writtenValue()).worseOf(track.readiness());

@@ -163,7 +163,8 @@ public final class NodeEventDispatcher {
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onStateChanged() {
     if (components.promotion.isLeader()) {
-      // The leader is recorded here, because the periodic check could miss a short term.
+      // Record this member as the last leader on every state change, because the periodic check
+      // could miss a short term.
       lastLeader = components.config.name();
     }
     components.changes.notifyIfStateChanged();
@@ -309,7 +310,8 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Clears write failures that are obsolete, for example because another member has become leader.
+   * Clears the warnings about failed or partial writes to Pound and the kernel once they are
+   * obsolete, for example because another member has become leader.
    */
   private void clearObsoleteSinkWarnings(@Nullable String leader) {
     boolean left =

@@ -48,7 +48,8 @@ final class StallWatch {
    */
   private final AtomicBoolean writeQueued = new AtomicBoolean();
 
-  // The following two fields are accessed only by the thread that checks for stalls.
+  // Whether the node thread is stalled. Only the thread that checks for stalls accesses this field
+  // and the next one.
   private boolean stalled;
   private long nextTransferNanos = System.nanoTime();
 

@@ -195,8 +195,9 @@ public final class ClusterMemberView {
     for (MemberInfo known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
         MemberReadiness its = known.name().equals(self) ? own : withLag(known);
-        // Hide other members' connectivity problems if an unreachable member, or this member's own
-        // connectivity problem, already explains them.
+        // Report a network fault only once. A member's connectivity problem is hidden if some
+        // member is already shown as unreachable, or if the local member reports a connectivity
+        // problem of its own.
         boolean explained = !allReachable || (isCutOff(own) && !known.name().equals(self));
         boolean repeats = explained && isCutOff(its);
         readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
@@ -242,10 +243,12 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns another member that has an {@linkplain io.ssyncd.node.Endpoint#optionalParts optional
-   * setup feature}, such as a source NAT rule, if this host must therefore have the feature too. A
-   * feature is required if the leader has it, or if all other reachable balancers have it. A
-   * feature on only one of two standbys therefore does not make the leader unready.
+   * Checks whether this host needs an {@linkplain io.ssyncd.node.Endpoint#optionalParts optional
+   * setup feature}, such as a source NAT rule. The feature is needed if the leader has it, or if
+   * all other reachable balancers have it. A feature on only one of two standbys therefore does not
+   * make the leader unready.
+   *
+   * @return another member that has the feature, or empty if this host does not need the feature
    */
   public Optional<String> findMemberThatRequiresPart(String part) {
     List<MemberInfo> others =
@@ -421,8 +424,10 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns the age of the oldest committed entry after index {@code applied}, minus the allowed
-   * reporting delay.
+   * Returns a member's replication lag in milliseconds: the age of the oldest committed entry that
+   * the member has not applied, minus the allowed reporting delay.
+   *
+   * @param applied the last log index that the member has applied
    */
   private synchronized long lagMs(long applied, Duration allowed) {
     long now = System.nanoTime();

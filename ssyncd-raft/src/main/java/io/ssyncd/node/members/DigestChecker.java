@@ -70,8 +70,9 @@ public final class DigestChecker {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // Per-farm digests may be unavailable, because the marker came from a snapshot or a newer
-    // marker has just been applied.
+    // The digests of the individual farms, tables and maps are kept only for the last marker entry
+    // (a log entry that requests a digest). They are unavailable if that entry was loaded from a
+    // snapshot, or if a newer marker entry has just been applied.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table
             .marked()

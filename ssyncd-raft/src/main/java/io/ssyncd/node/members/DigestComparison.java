@@ -42,9 +42,9 @@ final class DigestComparison {
       new MarkedScopes.Marked(0, "0".repeat(16));
 
   /**
-   * Compares digests at the highest index that two reachable members have reported, or else at the
-   * highest reported index. The most common digest counts as correct, and the leader's breaks a
-   * tie.
+   * Compares the members' state digests at the highest log index that two reachable members have
+   * reported, or else at the highest reported index. The most common digest counts as correct. In a
+   * tie, the leader's digest counts as correct.
    *
    * @param minIndex the lowest acceptable index; 0 for any
    */

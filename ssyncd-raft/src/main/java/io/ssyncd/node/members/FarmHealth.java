@@ -34,7 +34,9 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
    * other members.
    */
   public enum Problem {
-    /** The proxy is not reachable, or the subject is unavailable for another reason. */
+    /**
+     * The proxy is not reachable, or the farm or other resource is unavailable for another reason.
+     */
     AWAY,
     /** The proxy accepts written sessions, but sends no session events. */
     DEAF,

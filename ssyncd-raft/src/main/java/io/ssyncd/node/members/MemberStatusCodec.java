@@ -252,7 +252,7 @@ public final class MemberStatusCodec {
         case PART -> parts.add(readName(body));
         case RELEASE -> release = readName(body);
         default -> {
-          // Skip unknown fields, which a newer release may send.
+          // Skip a field with an unknown tag, which a newer release may send.
         }
       }
     }

@@ -55,7 +55,8 @@ public record MemberStatusMessage(
     @Nullable String release) {
 
   /**
-   * Creates the status message of a 1.0.0 member, whose readiness is derived from {@code health}.
+   * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
+   * readiness, so the readiness is derived from the farm problems in {@code health}.
    */
   public MemberStatusMessage(
       long appliedIndex,

@@ -95,8 +95,8 @@ final class ReadinessCodec {
   }
 
   /**
-   * Decodes a member's readiness from the rest of the buffer. An unknown impact code from a later
-   * release is read as {@code STATE_LOST}.
+   * Decodes a member's readiness from the rest of the buffer. If a later release reports a failover
+   * impact that this release does not know, it is read as {@code STATE_LOST}.
    *
    * @throws java.nio.BufferUnderflowException if the field is truncated
    */

@@ -22,9 +22,10 @@ import java.util.function.Function;
  */
 public final class UpgradeGate implements Proposer.Gate {
   /**
-   * The format code for sessions that identify their service by label instead of by position. Entry
-   * headers do not declare this format, because older members read a label as a position. {@link
-   * EntryCodec} defines the other codes.
+   * The format code for Pound sessions that identify their service by a label (a stable ID) instead
+   * of by its position in pound.cfg. This code is not written to log entry headers, because an
+   * older release can still decode such an entry, although it takes the label for a position.
+   * {@link EntryCodec} defines the other format codes.
    */
   public static final int LABELS = 1;
 
@@ -104,8 +105,8 @@ public final class UpgradeGate implements Proposer.Gate {
   }
 
   /**
-   * Returns whether the replicated state already uses a format. The check for labels scans all
-   * sessions, so it runs at most once per epoch.
+   * Returns whether the replicated state already uses a log entry format. For the format with
+   * service labels (stable IDs), the check scans all sessions, so it runs at most once per epoch.
    */
   private boolean isAlreadyInUse(int formatCode) {
     return formatCode == LABELS
@@ -141,10 +142,14 @@ public final class UpgradeGate implements Proposer.Gate {
   }
 
   /**
-   * Returns the members that block a new log entry format, for display. Members on an older release
-   * are always listed. A leader also lists members that have not reported, once a format was
-   * requested. For labels, it does so only after {@link #UNREACHABLE_GRACE_PERIOD}, because those
-   * sessions are still replicated meanwhile. Cluster services report their own mismatches.
+   * Returns the members that prevent the use of a new log entry format, for the status output.
+   * Members on an older release are always listed.
+   *
+   * <p>Once the leader has tried to use a format, it also lists the members that have sent no
+   * status message. For the format with service labels (stable IDs), it lists them only after
+   * {@link #UNREACHABLE_GRACE_PERIOD}, because the sessions are still replicated in the meantime.
+   *
+   * <p>Cluster services, such as file sets, report their own version mismatches.
    */
   public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
     boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();

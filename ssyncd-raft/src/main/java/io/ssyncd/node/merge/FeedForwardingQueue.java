@@ -17,9 +17,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Queues the records of one farm or record kind for forwarding to the leader, with timestamps in
- * this host's clock. A new record is <em>collected</em>. It becomes <em>pending</em> immediately
- * or, for a proxy, once this host is known to have held the VIP. It stays pending until a leader
- * acknowledges it. Thread-safe.
+ * this host's clock. Thread-safe.
+ *
+ * <p>A record passes through two stages. It is first <em>collected</em>, and becomes
+ * <em>pending</em> when it may be sent. A kernel record may be sent immediately, and a proxy's
+ * session once this host is known to have held the VIP. A record stays pending until a leader
+ * acknowledges it.
  */
 final class FeedForwardingQueue implements SourceStandbyController.ForwardingQueue {
   /**
@@ -48,7 +51,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
 
   /**
    * @param table the replicated state with timestamps in this host's clock
-   * @param wake called on the source's thread after each record
+   * @param wake triggers forwarding; called on the source's thread after each record is queued
    */
   FeedForwardingQueue(
       LocalFeed local, TableView table, BooleanSupplier readsLabels, Runnable wake) {
@@ -81,17 +84,18 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   }
 
   /**
-   * Marks collected records as pending if they were used while this host held the VIP, and discards
-   * expired or outdated ones.
+   * Moves newly collected records to the queue for the leader if they were used while this host
+   * held the VIP, and discards expired or outdated records.
    *
-   * @param timeSinceVipLeft the time since this host last held the VIP; zero while it holds it or
-   *     the location is unknown
-   * @return whether records remain that wait for the VIP to be detected
+   * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
+   *     the VIP or the VIP's location is unknown
+   * @return whether some records are still held back until the VIP is detected on this host
    */
   boolean filterCollected(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
-    // Forward all kernel records regardless of the VIP. NAT rules keep serving clients with a stale
-    // ARP entry after the VIP has left, and kernel tables are polled only briefly after that.
+    // Forward xt_recent and nftables records even if this host does not hold the VIP, because NAT
+    // rules keep serving clients that have a stale ARP entry. These records stop arriving soon
+    // after the VIP has left, because polling of the kernel tables then ends.
     boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();

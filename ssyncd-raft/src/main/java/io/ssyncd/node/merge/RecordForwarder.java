@@ -50,8 +50,9 @@ final class RecordForwarder {
   private boolean failureLogged;
 
   /**
-   * @param requestSender sends a request to a member, which may be this one
-   * @param aheadMs how far the clock of the replicated records is ahead of this host's
+   * @param requestSender sends a request to a member, which may be the local member
+   * @param aheadMs supplies how many milliseconds the clock that timestamped the replicated records
+   *     is ahead of this host's clock
    * @param wake schedules a call of {@link #send}
    */
   RecordForwarder(

@@ -72,9 +72,10 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
-   * @param aheadMs how far the clock of the replicated records is ahead of this host's
-   * @param leading supplies the feeds of the current leader term, or null on a follower; called on
-   *     the node thread
+   * @param aheadMs supplies how many milliseconds the clock that timestamped the replicated records
+   *     is ahead of this host's clock
+   * @param leading supplies the sources and sinks of the current leader term, or null on a
+   *     follower; called on the node thread
    */
   public SessionMerge(
       String self,
@@ -170,8 +171,9 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   /**
-   * Removes queued records that a committed batch supersedes, such as a deposed leader's last
-   * batch. Forwarding them could undo a later deletion.
+   * Removes records from the forwarding queues when a committed batch contains the same or a newer
+   * version, as a deposed leader's last batch may. Forwarding such a record could undo a later
+   * deletion.
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {

@@ -24,14 +24,15 @@ public final class HandoverPolicy {
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The longest pause between two handovers. A member that has been the leader for this long also
-   * forgets the earlier problems that have not returned.
+   * The longest pause between two handovers. Leadership also counts as stable after this time: the
+   * leader then forgets which problems disappeared when it stepped down earlier, unless they have
+   * returned.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
   /**
-   * After this long as a follower, a member forgets how often its problems disappeared when it
-   * stepped down.
+   * A member counts the handovers after which its own problem disappeared, which suggests that
+   * leading causes the problem. The counts are discarded after this long as a follower.
    */
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
@@ -68,20 +69,23 @@ public final class HandoverPolicy {
   private record Problem(int level, long sinceNanos) {}
 
   /**
-   * Counts how often in a row a problem of this severity improved to {@code asFollower} after this
-   * member stepped down.
+   * Counts consecutive handovers after which a problem of this member improved, which suggests that
+   * leading causes the problem.
+   *
+   * @param level the problem's severity while this member led
+   * @param times the number of such handovers
+   * @param asFollower the readiness after stepping down
    */
   private record FutileHandoverCount(int level, int times, Readiness asFollower) {}
 
   /**
-   * Creates the policy of a member without problems.
+   * Creates a policy that starts with no recorded problems.
    *
-   * @param holdDown how long a problem must last before a handover. This covers the age of the
-   *     other members' reports, which may not show the same problem yet, and the restart of a
-   *     proxy's worker.
+   * @param holdDown how long a problem must last before a handover. The delay gives the other
+   *     members time to report the same problem, and a proxy's worker time to restart.
    * @param firstPause the pause after the first handover; it doubles up to {@link #STABLE}
    * @param vipFollowsLeader whether the VIP follows the leader. If not, a handover helps no client,
-   *     and only a proxy that sends no session events causes one.
+   *     so the leader hands over only if its proxy sends no session events.
    */
   public HandoverPolicy(
       Duration holdDown, Duration firstPause, boolean vipFollowsLeader, long nowNanos) {
@@ -174,9 +178,10 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether the candidate is strictly better and improves a problem that justifies a
-   * handover. The candidate's deliberate limitations count too. For example, a leader that is
-   * refilling its proxy does not hand over to a standby whose standby sync is disabled.
+   * Returns whether the candidate is strictly better than this member, and is less affected by a
+   * problem that justifies a handover. Limitations that were configured on purpose count against
+   * the candidate too. For example, a leader that is still restoring sessions to its proxy does not
+   * hand over to a standby whose proxy is configured to receive sessions only on promotion.
    */
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)
@@ -192,8 +197,8 @@ public final class HandoverPolicy {
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
-    // Do not hand over for pending records that take less than a second to write, because the
-    // handover would take longer.
+    // Do not hand over because of a backlog that can be written to Pound or the kernel within a
+    // second, because the handover would take longer.
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
@@ -202,7 +207,7 @@ public final class HandoverPolicy {
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }
 
-  /** Records that a handover starts, and returns the pause before the next one. */
+  /** Records that a handover starts, and returns the minimum pause before the next handover. */
   public Duration onHandoverStarted() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);

@@ -52,12 +52,14 @@ public final class Ranking {
   private Ranking() {}
 
   /**
-   * Returns whether one member is strictly better than another. At the most severe level at which
-   * their problems differ, the better member's problems are a proper subset of the other's.
+   * Returns whether {@code member} is strictly better prepared for a failover than {@code other}.
+   * Severity levels are compared from the worst down, and the first level at which the members
+   * differ decides. At that level, {@code member} is better if its affected resources, such as
+   * farms, are a proper subset of those of {@code other}.
    *
-   * <p>This is a strict partial order, so no sequence of handovers to better members returns to its
-   * start. Members with problems in different subjects are incomparable, because a move between
-   * them would harm clients that are served now.
+   * <p>This is a strict partial order, so handovers to better members cannot form a cycle. If
+   * different resources are affected, neither member is better, because a handover would harm
+   * clients that are served now.
    */
   public static boolean isBetter(MemberReadiness member, MemberReadiness other) {
     return isBetter(member, other, DELAY);
@@ -88,8 +90,9 @@ public final class Ranking {
   }
 
   /**
-   * Returns whether a planned handover to the target would cause an outage or a loss that the
-   * leader does not have, without removing a more severe one.
+   * Returns whether a planned handover would make service worse: the target has an outage or would
+   * lose sessions where the leader does not, and the handover would not fix a more severe problem
+   * of the leader.
    */
   public static boolean isWorseTarget(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {

@@ -71,7 +71,8 @@ public final class TrackPolicy {
     }
     String leader = status.leader();
     if (status.quorum() && leader != null && !leader.equals(self)) {
-      // Another member leads, so the records written here are becoming outdated.
+      // Another member leads, so the records that this member restored to its Pound and kernel are
+      // becoming outdated.
       replicaWritten = false;
     }
     replicaWritten |= view.verified();
@@ -114,9 +115,9 @@ public final class TrackPolicy {
   }
 
   /**
-   * Lowers the track file value of a member that is not ready. A leader stays at {@link
-   * TrackFile#DEGRADED}, above all followers, so the best member gets the VIP even if no member is
-   * ready.
+   * Lowers the track file value of a member that has readiness problems. A leader with problems
+   * normally gets {@link TrackFile#DEGRADED}, which is still above all followers, so the best
+   * member gets the VIP even if no member is ready.
    *
    * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
    *     member. Such a leader does not take the VIP before the promotion deadline.
@@ -140,7 +141,7 @@ public final class TrackPolicy {
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
     // With promotion.gate = strict, keepalived on the followers is in FAULT state, so lowering this
-    // value could not move the VIP to them.
+    // member's track file value further could not move the VIP to a follower.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }
@@ -155,8 +156,8 @@ public final class TrackPolicy {
   }
 
   /**
-   * Lowers the track value while the cluster has no records and another host may be serving
-   * clients, so that the VIP does not move here.
+   * Lowers the track file value while the cluster has no records and another host may be serving
+   * clients, so that this host does not take the VIP from that host.
    *
    * @param possibleServer describes the member that may have unreplicated sessions; null if there
    *     is none

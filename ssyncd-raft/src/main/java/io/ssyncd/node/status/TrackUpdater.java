@@ -181,9 +181,9 @@ public final class TrackUpdater {
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // The track file value 100 guarantees that no records are missing. The readiness check
-      // ignores records rejected by a full kernel table or by a plug-in without its own check, so
-      // look for those records here.
+      // Before reporting READY (100), which guarantees that no records are missing, check for
+      // records that were rejected during a write. The member's readiness does not reflect records
+      // rejected by a full kernel table, or by a plug-in that has no readiness check.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -264,8 +264,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether this host has the VIP and a track value high enough to keep it. Unlike {@link
-   * #isHoldingVip}, this also holds during an election.
+   * Returns whether this host may hold the VIP and has a track file value high enough to keep it.
+   * Unlike {@link #isHoldingVip}, the result can also be true during an election.
    */
   public boolean claimsVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vip().mayBeHere();

@@ -147,8 +147,9 @@ public final class TrackFile {
       NumberFile.replace(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
-        // Write again to confirm the recovery: on a full disk, the deleted file's block suffices to
-        // create the file but not to replace it.
+        // The file was deleted after a failed write and has just been re-created. Write it once
+        // more before clearing the warning: on a full disk, the block freed by the deletion is
+        // enough to create the file, but not to replace it.
         NumberFile.replace(file, value);
       }
       warning = null;

@@ -94,8 +94,9 @@ public final class WarningGroups {
   }
 
   /**
-   * Returns whether {@code cause} explains {@code effect}. Both warnings concern the same member.
-   * This relation must have no cycles.
+   * Returns whether the warning {@code cause} is the reason for the warning {@code effect}, whose
+   * catalogue entry is {@code entry}. Both warnings concern the same member. The cause relation
+   * must have no cycles.
    */
   private static boolean explains(Warning cause, WarningCatalogue entry, Warning effect) {
     boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);

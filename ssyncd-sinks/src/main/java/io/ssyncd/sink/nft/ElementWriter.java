@@ -108,9 +108,10 @@ final class ElementWriter {
   }
 
   /**
-   * Returns whether the kernel's element expires no earlier than the replicated one. A later expiry
-   * means that the client used this host more recently, so the local backend wins. An element
-   * without a timeout is static configuration and is always kept.
+   * Returns whether the element in the kernel must be kept, because it expires no earlier than the
+   * replicated element. A later expiry means that the client used this host more recently, so the
+   * backend in the kernel's element takes precedence. An element without a timeout is static
+   * configuration and is always kept.
    */
   static boolean isUpToDate(Element wanted, Element existing) {
     long slack = existing.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;
@@ -167,9 +168,10 @@ final class ElementWriter {
   }
 
   /**
-   * Rewrites elements that expire too late because a slow write delayed the start of their timeout.
-   * An element whose excess is larger than that delay was refreshed by a packet, and is left
-   * unchanged.
+   * Corrects expiry times after a slow write. The kernel starts an element's timeout only when the
+   * write takes effect, so the element can expire too late by up to the write's duration. Such
+   * elements are written again. An element that expires even later was refreshed by a packet, and
+   * is left unchanged.
    */
   private void correctLateExpiries(List<Element> sent, long tookMs)
       throws IOException, InterruptedException, FencedException {
@@ -240,8 +242,9 @@ final class ElementWriter {
   }
 
   /**
-   * Returns the elements that still need writing. Replacements come first, because new elements
-   * earlier in the transaction could otherwise take their space in a full map.
+   * Returns the elements that still need writing. Elements that replace existing ones are ordered
+   * first, because in a full map a new element could otherwise take the slot that a replacement
+   * needs.
    */
   private List<Element> selectPending(List<Element> batch) {
     long now = System.currentTimeMillis();

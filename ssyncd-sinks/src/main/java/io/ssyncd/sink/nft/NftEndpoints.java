@@ -26,9 +26,10 @@ public final class NftEndpoints implements EndpointFactory {
   private final List<Warning> objections;
 
   /**
-   * Creates a factory for the given settings.
+   * Creates a factory for the settings in the {@code nft} configuration section.
    *
-   * @param objections warnings about questionable settings
+   * @param objections warnings about settings that are valid but probably wrong, such as a map that
+   *     is listed twice
    */
   public NftEndpoints(NftConfig config, List<Warning> objections) {
     this.config = config;

@@ -38,8 +38,8 @@ final class NftMapScopes {
   }
 
   /**
-   * Returns the other maps that are filled from the same xt_recent tables, typically for the other
-   * IP version.
+   * Returns the other nftables maps that are filled from the same xt_recent tables as the given
+   * map. Typically the result is the IPv6 counterpart of an IPv4 map, or vice versa.
    */
   List<String> mapsWithSameRecentTables(String map) {
     return recent.entrySet().stream()

@@ -50,10 +50,11 @@ final class NftMapSync {
   private int deletedLocally;
 
   /**
-   * Prepares the write of one map.
+   * Prepares the write of one nftables map.
    *
-   * @param seenByPoller tests whether the running poller saw a key in its last scan; if such a key
-   *     is now missing, it was deleted locally
+   * @param seenByPoller tests whether the poller, which reads the map for changes to replicate, is
+   *     running and saw a key in its last scan; if such a key is now missing, the element was
+   *     deleted on this host
    */
   NftMapSync(
       NftMaps maps,
@@ -186,9 +187,9 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
-        // The element was deleted from the replicated state during this write. This test must come
-        // after the {@code seenByPoller} test, because the poller forgets a key once its deletion
-        // is committed.
+        // The element was deleted from the replicated state during this write. This branch must
+        // follow the branch for elements deleted on this host, because the poller that reads the
+        // map forgets a key once its deletion is committed.
         tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(
@@ -234,8 +235,8 @@ final class NftMapSync {
 
   /**
    * Returns whether a local element should be removed because it was deleted from the replicated
-   * state. An element that the running poller has seen is kept, because the local map is then
-   * authoritative.
+   * state. An element is kept if the poller that replicates this host's map is running and has seen
+   * the element, because the local map is then authoritative.
    */
   private boolean isDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())

@@ -55,7 +55,8 @@ final class NftReadiness implements ReadinessPoller.Check {
   private boolean unreadable;
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  // The generation number of the nftables ruleset that the following fields cache.
+  // The next three fields cache the nftables ruleset. This field holds the ruleset's generation
+  // number at the time it was read.
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<TableRules>> rules = new HashMap<>();
@@ -87,8 +88,8 @@ final class NftReadiness implements ReadinessPoller.Check {
       readRuleset();
     } catch (IOException e) {
       close();
-      // Only the log gets the error details, because readiness reasons are visible to unprivileged
-      // users.
+      // Write the error details only to the log, and keep them out of the readiness reason, which
+      // unprivileged users can see.
       if (!unreadable) {
         log.warn("nftables cannot be read, so this member is not ready: {}", e.toString());
       }
@@ -139,7 +140,8 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
       // A glob in {@code nft.maps} may also match static sets that cannot hold sessions. Such a set
-      // is a problem only if it has replicated records or is named literally.
+      // is a problem only if it has replicated records, or if {@code nft.maps} lists its exact
+      // name.
       return hasRecords || config.maps().unfit(otherMapNames(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
@@ -165,7 +167,8 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     String table = tableOf(map.name());
     if (!usesMap(active, map.name())) {
-      // A site that serves one address family may keep the other family's map without its rules.
+      // A map that no rule uses is harmless if it has no records and another selected map of the
+      // same table is in use. For example, an IPv4-only site may keep an unused IPv6 map.
       boolean spare =
           !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
@@ -175,7 +178,8 @@ final class NftReadiness implements ReadinessPoller.Check {
           : Readiness.unavailable("no active rule uses the map " + map.name());
     }
     if (!active.dnat4() && !active.dnat6()) {
-      // Without a nat chain, the farm uses direct server return or routes by mark.
+      // The table has no DNAT rule. That is normal for a farm that uses direct server return or
+      // routes by firewall mark, but an empty nat chain indicates that rules are missing.
       return active.emptyDnatChains().isEmpty()
           ? Readiness.READY
           : Readiness.unavailable(
@@ -217,7 +221,7 @@ final class NftReadiness implements ReadinessPoller.Check {
           .map(map -> tableOf(map.name()))
           .collect(Collectors.toSet());
     } catch (NoSuchFileException e) {
-      return Set.of(); // xt_recent is not loaded.
+      return Set.of(); // The xt_recent kernel module is not loaded, so no farm uses it.
     }
   }
 
@@ -263,9 +267,10 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns which optional rules exist on this host, for comparison with the other members. A
-   * missing rule is no fault in itself, because a farm may use direct server return, have its
-   * responses routed back, or serve one IP version. May be called from any thread.
+   * Returns, for each optional rule such as a source NAT rule, whether it exists on this host. The
+   * result is compared with that of the other members. A missing rule is not a fault in itself,
+   * because a farm may use direct server return, have backends that route responses through the
+   * balancer, or serve only one IP version. May be called from any thread.
    */
   Map<String, Boolean> optionalParts() {
     return optionalParts;

@@ -134,7 +134,8 @@ public final class NftSink implements SessionSink {
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
-      // Entries of xt_recent tables must be converted to map elements, which requires a full write.
+      // The write request includes an xt_recent table. Its entries must be converted to nftables
+      // elements, which only a write of the entire map does.
       List<ScopeReport> unused = write(order);
       return;
     }
@@ -244,8 +245,9 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.recentConverter(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
-    // On a follower only ssyncd changes the map, so standby sync needs to write only the changed
-    // records. A periodic write request that names no map compares all records.
+    // On a follower, only ssyncd changes the map, so it is enough to write the records that changed
+    // since the last write. The exception is the periodic full write, recognisable by a request
+    // that names no map, which compares all records.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
     ChangedRecords changed =

@@ -67,8 +67,9 @@ final class RecentToNftConverter {
       return OptionalLong.of(
           Integer.parseUnsignedInt(table.substring(namePrefix.length(), end), HEXADECIMAL));
     } catch (NumberFormatException e) {
-      return OptionalLong
-          .empty(); // This is an unrelated table whose name has the same prefix and suffix.
+      // The name has no hexadecimal firewall mark between the prefix and suffix, so the table is
+      // unrelated.
+      return OptionalLong.empty();
     }
   }
 

@@ -54,8 +54,8 @@ final class WrittenNftMapTracker {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements},
-   * which indicates that this member is a follower.
+   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements}.
+   * Only a follower polls, so this flag tells whether this member is a follower.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -72,10 +72,10 @@ final class WrittenNftMapTracker {
   private record WrittenMap(String identity, Map<SessionKey, SessionRecord> records) {}
 
   /**
-   * Records that a map was written.
+   * Remembers the result of a write to an nftables map.
    *
-   * @param records the records now in the map; empty if some were not written, or if packets may
-   *     change the map
+   * @param records the records now in the map; empty if the contents are uncertain, because some
+   *     records were not written or packets may change the map
    */
   void recordWrite(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new WrittenMap(map.identity(), records));

@@ -72,7 +72,7 @@ public final class BackupListener implements AutoCloseable {
     /** Adds a listener that is notified of each log entry applied from now on. */
     void onApplied(TableListener listener);
 
-    /** Removes the listener. */
+    /** Stops notifying the listener of applied log entries. */
     void noMore(TableListener listener);
   }
 
@@ -261,8 +261,8 @@ public final class BackupListener implements AutoCloseable {
             socket, table, stamps, localRecords, counters, config.maxWaiting());
     connections.add(connection);
     if (from.isClosed()) {
-      // The thread that closed the server socket may have closed all connections before this one
-      // was added.
+      // The server socket was closed concurrently. Close the new connection here, because the
+      // closing thread may have closed the other connections before this connection was registered.
       connection.close();
       return;
     }

@@ -152,8 +152,8 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
         if (!handshakeDone
             && decoder.offset()
-                // The first frame was the sync request, because any other frame closes the
-                // connection.
+                // A positive offset means that a frame has arrived. That frame was the backup's
+                // sync request, because any other first frame closes the connection.
                 > 0) {
           handshakeDone = true;
           socket.setSoTimeout(0);

@@ -92,7 +92,8 @@ final class CatchUpDumpScheduler {
         var unused = pound.request();
       }
     } catch (IOException e) {
-      // No retry is needed, because the next connection starts with a dump.
+      // The failed dump request is not retried, because the next connection to Pound starts with a
+      // session dump anyway.
       log.debug(
           "Farm {}: cannot request a session dump from Pound after a write.",
           link.config().farm(),

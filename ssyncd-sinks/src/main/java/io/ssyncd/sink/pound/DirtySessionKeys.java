@@ -34,8 +34,9 @@ final class DirtySessionKeys {
   }
 
   /**
-   * Marks the sessions that a log entry changed as dirty. An empty list marks all sessions.
-   * Deletions are ignored, because a session stays in Pound until it expires.
+   * Marks the sessions that a log entry changed, so that the next write compares them with Pound's
+   * sessions. An empty list marks all sessions. Deletions are ignored, because a session stays in
+   * Pound until it expires.
    */
   synchronized void onMutationsApplied(List<Mutation> mutations) {
     if (mutations.isEmpty()) {

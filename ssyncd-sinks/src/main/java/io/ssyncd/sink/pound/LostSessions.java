@@ -23,7 +23,10 @@ final class LostSessions {
   private final DirtySessionKeys pending;
   private final AtomicInteger count = new AtomicInteger();
 
-  /** The replicated state, if the last write to Pound was a standby sync. Null otherwise. */
+  /**
+   * The replicated state that the last write to Pound used, if that write was a follower's
+   * background write (standby sync). Null after any other write.
+   */
   private volatile @Nullable TableView standbyTable;
 
   LostSessions(PoundLink link, DirtySessionKeys pending) {
@@ -41,9 +44,10 @@ final class LostSessions {
   }
 
   /**
-   * Queues a session that Pound deleted or did not store, so that the next write restores it. A
-   * standby skips a session that has also expired in the replicated state, because Pound expires a
-   * minute's worth of sessions at once and comparing them all would cost too much CPU time.
+   * Queues a session that Pound deleted or did not store, so that the next write restores the
+   * session. A standby does not queue a session that has also expired in the replicated state.
+   * Pound expires a minute's worth of sessions at once, and comparing them all would cost too much
+   * CPU time.
    */
   void add(HttpKey key) {
     TableView table = standbyTable;

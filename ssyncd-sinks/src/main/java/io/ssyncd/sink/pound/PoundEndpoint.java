@@ -333,9 +333,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Scans for replicated sessions that this host's Pound would refuse, and always returns READY.
-   * The result of the scan is read from {@link UnmappableSessions#readiness} instead, because it
-   * depends on the current Raft role.
+   * Scans for replicated sessions that this host's Pound would refuse. Always returns READY,
+   * because the effect of such sessions on readiness depends on the current Raft role. {@link
+   * UnmappableSessions#readiness} returns the real result of the scan.
    */
   private Readiness scanUnmappableSessions(TableView table) {
     unmappableSessions.scanIfNeeded(table);

@@ -123,8 +123,8 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Updates the view of Pound's sessions from a dump, and queues the written sessions that the dump
-   * lacks for the next write.
+   * Updates ssyncd's view of Pound's sessions from a session dump. Sessions that ssyncd wrote but
+   * the dump lacks are queued for the next write.
    */
   private void applyDump(Dump dump) {
     poundSessions.updateFromDump(dump).forEach(lost::add);
@@ -136,7 +136,10 @@ public final class PoundSink implements SessionSink {
     changeListener.accept(mutations);
   }
 
-  /** Sets the one listener that also receives each call of {@link #changed}. */
+  /**
+   * Sets the listener to which {@link #changed} forwards each list of changes to the replicated
+   * state. Replaces any previous listener.
+   */
   void setChangeListener(Consumer<List<Mutation>> listener) {
     changeListener = listener;
   }

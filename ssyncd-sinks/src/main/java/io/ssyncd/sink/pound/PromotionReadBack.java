@@ -60,8 +60,9 @@ final class PromotionReadBack {
             .request()
             .thenAccept(
                 after -> {
-                  // A Pound that sends no session events cannot be verified. The connection raises
-                  // its own warning about that.
+                  // Skip the verification if Pound sends no session events, because its dump then
+                  // lists no sessions. The connection to Pound raises a separate warning for this
+                  // fault.
                   if (after.liveness() != Dump.Liveness.DEAF) {
                     link.later(
                         () -> {

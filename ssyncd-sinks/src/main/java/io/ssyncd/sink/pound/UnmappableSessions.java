@@ -36,14 +36,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnmappableSessions {
   /**
-   * After the leader replicates a session, it is assumed to have that session's backend for this
-   * long.
+   * For this long after the leader replicates a session, the leader's Pound is assumed to still
+   * have that session's backend.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of missing backends that are tracked individually. Any further missing
-   * backend counts as a problem exactly if this host's pound.cfg differs from the leader's.
+   * The maximum number of backends that are tracked individually as missing from this host's
+   * pound.cfg. Beyond this limit, a missing backend makes this member not ready only if its
+   * pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -92,8 +93,8 @@ final class UnmappableSessions {
   }
 
   /**
-   * Records the digest of the leader's pound.cfg, which is empty if this member is the leader. May
-   * be called from any thread.
+   * Stores the digest of the leader's pound.cfg. The argument is empty if this member is itself the
+   * leader. May be called from any thread.
    */
   void setLeaderConfigDigest(Optional<String> digest) {
     leadersDigest = digest;
@@ -138,8 +139,11 @@ final class UnmappableSessions {
 
   /**
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
-   * Missing backends are ignored as soon as this member becomes leader, because the member would
-   * otherwise hand leadership back before the next scan. May be called from any thread.
+   * May be called from any thread.
+   *
+   * <p>Once this member is the leader, backends that its pound.cfg lacks no longer count as a
+   * problem. Otherwise the new leader would report itself as not ready and give up leadership
+   * before the next scan.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
@@ -191,8 +195,8 @@ final class UnmappableSessions {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Only a comparison with the leader's configuration proves that these backends were removed
-    // cluster-wide.
+    // A backend that this host lacks counts as removed from all members only if the digest of the
+    // leader's pound.cfg was available for comparison.
     removedEverywhere = leaders.isPresent() ? removed : Set.of();
     return refused;
   }

@@ -61,8 +61,9 @@ public final class IpForwardingSettings {
       }
       return false;
     } catch (NoSuchFileException e) {
-      // If a sandbox hides all network settings, assume that forwarding is enabled. Otherwise this
-      // IP version is disabled.
+      // The sysctl directory of this IP version is missing, so the IP version is disabled. If the
+      // whole network sysctl directory is missing, a sandbox hides it, and forwarding is assumed to
+      // be enabled.
       return !Files.isDirectory(net);
     }
   }

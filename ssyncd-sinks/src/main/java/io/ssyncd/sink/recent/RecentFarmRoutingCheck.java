@@ -26,7 +26,8 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
   }
 
   /**
-   * Returns whether each routing feature is present on this host, for {@link
+   * Returns whether this host has IPv4 forwarding, a DNAT rule, and an SNAT or MASQUERADE rule.
+   * Each key describes one of these features. Members compare the result; see {@link
    * io.ssyncd.node.Endpoint#optionalParts}.
    */
   Map<String, Boolean> optionalParts() throws IOException {
@@ -40,8 +41,8 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
       parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
       unreadable = false;
     } catch (IOException e) {
-      // A host with unreadable iptables rules stays ready, because release 1.0.0 did not need
-      // access to them.
+      // Unreadable iptables rules cause only a warning and do not affect readiness, because ssyncd
+      // 1.0.0 did not need access to the rules.
       if (!unreadable) {
         log.warn(
             "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",

@@ -33,8 +33,9 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
   /**
-   * The minimum time to wait for the leader to replicate the evictions from its own full table,
-   * before this host's table is judged too small.
+   * The minimum time for which the replicated entries must exceed the capacity of this host's
+   * xt_recent table before the table is reported as too small. The delay lets the leader replicate
+   * the evictions from its own full table.
    */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
@@ -61,8 +62,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Stops expecting tables that have disappeared. Called from any thread after an operator has
-   * cleared the replicated entries.
+   * Makes the next readiness check stop reporting xt_recent tables as missing merely because they
+   * existed earlier. Called from any thread after an operator has cleared the replicated entries.
    */
   void forgetRemovedTables() {
     cleared.set(true);
@@ -116,7 +117,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
     try {
       return Set.copyOf(tables.names());
     } catch (NoSuchFileException e) {
-      return Set.of(); // xt_recent is not loaded.
+      // The directory of xt_recent tables does not exist, because the kernel module is not loaded.
+      return Set.of();
     }
   }
 
@@ -137,9 +139,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
 
   /**
    * Returns whether this host's xt_recent table is smaller than the leader's and cannot hold the
-   * replicated entries. A brief excess is tolerated, because a full table on the leader also causes
-   * one until the leader's next scan replicates its evictions. The tolerated time is one
-   * millisecond per entry of capacity.
+   * replicated entries.
+   *
+   * <p>The replicated entries may exceed the capacity briefly even if both tables have the same
+   * size, because the leader replicates evictions from its full table only at its next scan. An
+   * excess is therefore tolerated for one millisecond per entry of capacity.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

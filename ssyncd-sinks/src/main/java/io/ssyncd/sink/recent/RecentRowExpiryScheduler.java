@@ -226,7 +226,10 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     }
   }
 
-  /** Stops removing rows. The remaining rows stop matching one lifetime after they were written. */
+  /**
+   * Stops the background removal of expired xt_recent rows. The iptables rules keep matching each
+   * remaining row for one full lifetime from the time when ssyncd wrote the row.
+   */
   @Override
   public synchronized void close() {
     closed = true;

@@ -210,8 +210,8 @@ final class RecentTableWrite {
     }
 
     /**
-     * Evicts a row if the next entry needs its space, and returns how many entries may now be
-     * written.
+     * Evicts a row from the full xt_recent table if the next entry needs its space. Returns the
+     * maximum size of the next batch, which is 1 until all planned evictions are done.
      */
     int makeSpaceForNextBatch(List<PlannedEntry> writes, int from) throws IOException {
       if (nextEviction == plan.evictions().size()) {

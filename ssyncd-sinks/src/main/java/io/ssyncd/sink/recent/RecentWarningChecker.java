@@ -80,7 +80,8 @@ final class RecentWarningChecker {
     try {
       return tables.names().contains(table);
     } catch (IOException e) {
-      return false; // If the directory cannot be listed, no table exists.
+      // Treat the xt_recent table as missing if the directory of tables cannot be listed.
+      return false;
     }
   }
 

@@ -176,8 +176,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Returns whether deletions from this kernel table are replicated, as on the leader. If the table
-   * was re-created, its cached rows are discarded first.
+   * Returns whether this xt_recent table is authoritative, which means that rows deleted from it
+   * are also deleted from the replicated state. Only the leader's tables are authoritative. If the
+   * table was re-created, its cached rows are discarded first.
    */
   private boolean checkAuthoritative(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {

@@ -45,18 +45,18 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the rows to evict from a full table, oldest first. They are evicted as the new entries
-   * use up the free space.
+   * Returns the rows to evict from a full xt_recent table, oldest first. Once the free space is
+   * used up, one row is evicted before each new entry is written.
    */
   List<RecentAddress> evictions() {
     return evictions;
   }
 
   /**
-   * Returns the obsolete rows to remove, most of which an earlier write created. Their entries were
-   * deleted from the replicated state, or have expired, or their clients have moved to another
-   * backend. A stock kernel would keep matching such rows, because it recorded the time of the
-   * write.
+   * Returns the xt_recent rows to remove because their replicated entries were deleted or have
+   * expired, or their clients have moved to another backend. Most of these rows come from an
+   * earlier write by ssyncd. An unpatched kernel would keep matching such rows, because it stamped
+   * them with the time of that write.
    */
   List<RecentAddress> obsoleteRows() {
     return stale;
@@ -173,8 +173,9 @@ final class RecentWritePlan {
     }
 
     /**
-     * Returns whether the row's entry was deleted from the replicated state while another member
-     * was leader, and the client has not used this host since.
+     * Returns whether the replicated entry for this xt_recent row was deleted after the row's last
+     * packet. Always false if this host's table is the one whose deletions are replicated, as on
+     * the leader.
      */
     boolean wasDeletedAfterLastUse(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
@@ -219,8 +220,8 @@ final class RecentWritePlan {
       if (context.untouched().test(row)
           || context.wasDeletedAfterLastUse(row)
           || context.isSuperseded(row)) {
-        // The row's entry has left the replicated state and the client has not returned, so remove
-        // the row too.
+        // Remove this unreplicated row, because its entry was deleted and the client has not
+        // returned, or because the client has moved to another backend.
         plan.stale.add(row.address());
         plan.deletedRowCount++;
         continue;
@@ -305,8 +306,9 @@ final class RecentWritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // A row that no packet touched should match its entry's time. It can be too recent if it was
-    // written before the jiffies clock was well calibrated.
+    // A row that ssyncd wrote and no packet has refreshed should have the timestamp of its
+    // replicated entry. The row's timestamp can be too recent if the conversion to jiffies was
+    // still inaccurate at the time of the write.
     boolean tooYoung =
         newer > slack
             && context.command() == RecentWriteFormat.RESTORE
@@ -323,8 +325,9 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns when the row was last seen, in wall-clock milliseconds. Without a jiffies clock, every
-   * row counts as the newest, so that none is evicted for its age.
+   * Returns when the xt_recent row last saw a packet, in wall-clock milliseconds. If jiffies cannot
+   * be converted to wall-clock time, returns the maximum value, so that no row is evicted for its
+   * age.
    */
   private static long lastSeenMs(RecentRow row, PlanContext context) {
     JiffiesMoment moment = context.moment();
@@ -377,7 +380,8 @@ final class RecentWritePlan {
         }
       }
       case SKIPPED -> {
-        // The skipped entry was already counted, and its row stays unchanged.
+        // Nothing to do: a skipped entry was counted when it was classified, and its kernel row
+        // stays unchanged.
       }
       case MISSING, TIMESTAMP_DIFFERS -> {
         if (entry != null) {

@@ -74,7 +74,8 @@ final class LegacyNatTable {
   private LegacyNatTable() {}
 
   static NatRules read() throws IOException {
-    // A request for an absent table would make the kernel load and register it.
+    // Do not query the nat table unless it already exists, because the query would make the kernel
+    // load and register the table.
     if (!Files.exists(TABLE_NAMES) || !Files.readAllLines(TABLE_NAMES).contains(TABLE)) {
       return NatRules.NONE;
     }

@@ -5,6 +5,8 @@ import io.ssyncd.session.Bytes;
 /**
  * An element of an nftables map, with its key and data in the kernel's byte layout.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param data empty for an element of a set
  * @param timeoutMs the element's own timeout, or 0 if the map's timeout applies
  * @param endMs the expiry time in wall-clock milliseconds since 1970, or 0 if the element never

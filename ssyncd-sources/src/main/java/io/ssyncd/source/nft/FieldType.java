@@ -14,6 +14,8 @@ import java.util.regex.Pattern;
  * The supported types for a field of an nftables map's key or data. The nft program stores these
  * codes in a map's declaration ({@code enum datatypes} in its datatype.h). The kernel does not
  * interpret them.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public enum FieldType {
   IPV4_ADDR(7, 4),

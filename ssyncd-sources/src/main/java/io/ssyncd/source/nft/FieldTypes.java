@@ -17,6 +17,8 @@ import java.util.stream.Collectors;
  * kernel, each field of a concatenation is padded to four bytes. The kernel stores packet marks in
  * host byte order, but records store them big-endian.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param fields the fields in order; empty for the data of a set
  */
 public record FieldTypes(List<FieldType> fields) {

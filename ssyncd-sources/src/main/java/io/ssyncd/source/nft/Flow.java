@@ -5,6 +5,8 @@ import io.ssyncd.session.Bytes;
 /**
  * A new connection that conntrack reported, with the addresses and ports of its first packet.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param source an address of 4 or 16 bytes, like {@code destination}
  * @param protocol the IP protocol number
  * @param sourcePort 0 for a protocol without ports, like {@code destinationPort}

@@ -3,7 +3,11 @@ package io.ssyncd.source.nft;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Opens the nftables maps of this host. */
+/**
+ * Opens the nftables maps of this host.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public final class HostMaps {
   private static final Optional<String> NETLINK_LOAD_ERROR = loadNetlinkLibrary();
 

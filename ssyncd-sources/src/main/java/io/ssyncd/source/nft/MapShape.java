@@ -5,6 +5,8 @@ import java.util.Optional;
 /**
  * The declared properties of an nftables map or set.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param name {@code FAMILY TABLE MAP}, in nft syntax
  * @param identity changes when the map is re-created, as by a reload of the rules, but not when the
  *     map is flushed

@@ -2,7 +2,11 @@ package io.ssyncd.source.nft;
 
 import java.io.IOException;
 
-/** Opens access to the nftables maps of a network namespace, for use by the calling thread. */
+/**
+ * Opens access to the nftables maps of a network namespace, for use by the calling thread.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 @FunctionalInterface
 public interface MapsOpener {
   /**

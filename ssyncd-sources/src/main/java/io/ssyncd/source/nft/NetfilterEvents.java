@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
  * Receives the kernel's notifications of new connections and ruleset changes on a dedicated thread.
  * The events cannot replace periodic scans of the maps, because the kernel drops events under load.
  * Connections are reported only if a rule enables conntrack.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class NetfilterEvents implements Closeable {
   /**
@@ -61,7 +63,8 @@ public final class NetfilterEvents implements Closeable {
   }
 
   private void run() {
-    // A new thread inherits the network namespace of the thread that started it.
+    // The socket opens in the network namespace of the constructor's caller, because this thread
+    // inherited that namespace.
     try (NetlinkSocket opened = new NetlinkSocket()) {
       if (!registerSocket(opened)) {
         return;

@@ -36,8 +36,8 @@ final class NetlinkMaps implements NftMaps {
   private static final int GENERATION_ID = 1;
 
   /**
-   * The size at which a new netlink message is started. A message's element list has a 16-bit
-   * length, and the margin leaves space for one more element.
+   * The size in bytes at which a netlink message is ended and a new one is started. A message's
+   * element list is limited to 65,535 bytes, and this threshold leaves space for one more element.
    */
   private static final int MESSAGE_BYTES = 60_000;
 
@@ -58,8 +58,9 @@ final class NetlinkMaps implements NftMaps {
   NetlinkMaps() throws IOException {
     this.socket = new NetlinkSocket();
     try {
-      Map<MapName, Long> unused =
-          readTableHandles(); // This first request fails early if the process lacks permission.
+      // The table handles are read only so that the constructor fails if the process lacks
+      // permission to access nftables.
+      Map<MapName, Long> unused = readTableHandles();
     } catch (IOException e) {
       socket.close();
       throw e;

@@ -64,7 +64,10 @@ final class NetlinkRuleParser {
   /** For each map that the rules depend on, the callbacks that process its elements. */
   private final Map<String, List<Consumer<NetlinkAttributes>>> elementReaders = new HashMap<>();
 
-  /** The operand in each nftables register, if the directly preceding expressions have set it. */
+  /**
+   * The known content of each nftables register, by register number. An expression of an unknown
+   * type clears this map, because it may overwrite any register.
+   */
   private final Map<Long, Operand> registers = new HashMap<>();
 
   /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
@@ -159,7 +162,8 @@ final class NetlinkRuleParser {
       readElements(
           address.map(), element -> addBackend(chain, readValue(element, ELEMENT_DATA), length));
     } else {
-      // Do not read a named map, because it may hold a very large number of client entries.
+      // The DNAT target comes from a named map. Treat the backends as unknown instead of reading
+      // that map, because it may hold a very large number of client entries.
       chain.unknownBackends = true;
     }
   }

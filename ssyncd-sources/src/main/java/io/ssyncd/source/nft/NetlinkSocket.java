@@ -267,8 +267,9 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Returns when the kernel created the last received datagram, in milliseconds since 1970. The
-   * kernel prepares each datagram during the system call before the one that returns it.
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. That
+   * time precedes the receipt, because the kernel prepares each datagram one system call before it
+   * delivers the datagram.
    */
   long datagramCreatedMs() {
     return datagramCreatedMs;

@@ -92,7 +92,8 @@ final class NftDeclarationParser {
     for (String flag : property("flags").split(",")) {
       flags |= FLAGS.getOrDefault(flag, 0);
     }
-    // nft prints all per-element statements on one line, which is stored under its first word.
+    // nft prints all per-element statements, such as counters and limits, on one line. The
+    // properties map stores that line under its first word, so try each possible first word.
     Stream<String> statementWords =
         Stream.of("counter", "last", "limit", "quota", "ct")
             .filter(properties::containsKey)

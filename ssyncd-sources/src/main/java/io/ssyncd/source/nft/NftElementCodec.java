@@ -64,7 +64,8 @@ final class NftElementCodec {
         case EXPRESSION -> limit |= NftElementLimits.limitNameOf(from.nested()).isPresent();
         case EXPRESSIONS -> limit |= NftElementLimits.findLimit(from.nested()).isPresent();
         default -> {
-          // Other attributes, such as comments, are not replicated.
+          // Ignore all remaining attributes of the element, such as its comment, because they are
+          // not replicated.
         }
       }
     }

@@ -50,8 +50,9 @@ final class NftMapScan {
   }
 
   /**
-   * Looks up the cached elements that are in the last three quarters of their lifetime. Newer
-   * elements need no refresh yet.
+   * Looks up in the kernel the cached elements that have at most three quarters of their lifetime
+   * left, to learn whether packets have extended their expiry. Elements with more time left need no
+   * lookup yet.
    *
    * @return false if the map was removed or re-created
    */

@@ -32,8 +32,8 @@ final class NftMapTracker {
   static final int STALE_CHECK_SCANS = 10;
 
   /**
-   * Smaller changes of an expiry time are ignored, because the kernel counts in ticks of up to 10
-   * ms.
+   * A change of an element's expiry time below this threshold is ignored, because the kernel counts
+   * time in ticks of up to 10 ms.
    */
   static final long KERNEL_ROUNDING_MS = 12;
 
@@ -50,9 +50,10 @@ final class NftMapTracker {
   private static final int EXPIRY_DECREASED = 2;
 
   /**
-   * Element flag: the replicated state is newer, so the element is not reported until a packet
-   * refreshes it. The element's reported-expiry field then holds the time at which this flag was
-   * set.
+   * Element flag: the replicated state is newer than the local element, so the element is not
+   * replicated until a packet refreshes it. While this flag is set, {@link
+   * NftElementCache#reportedExpiryMs} holds the time at which the flag was set instead of an expiry
+   * time.
    */
   private static final int OUTDATED = 4;
 
@@ -66,8 +67,8 @@ final class NftMapTracker {
   private boolean beforeFirstScan = true;
 
   /**
-   * When the first scan ended, by the clock of {@link #recordTimeMs}. Valid only once {@link
-   * #beforeFirstScan} is false.
+   * The time at which the first complete scan of the map ended, as returned by {@link
+   * #recordTimeMs}. Undefined while {@link #beforeFirstScan} is true.
    */
   private long firstScanEndMs;
 
@@ -139,8 +140,9 @@ final class NftMapTracker {
   }
 
   /**
-   * Schedules the next lookup of expiring elements for a quarter of the element lifetime from now,
-   * or later if lookups would use more than 10 % of a CPU. Called after each scan or lookup pass.
+   * Schedules the next lookup of the elements that expire soon. The delay is a quarter of the
+   * element lifetime, or longer if the lookups would otherwise use more than 10 % of a CPU. Called
+   * after each full scan and each round of lookups.
    */
   synchronized void scheduleExpiryCheck(long now, long costNanos) {
     nextExpiryCheckNanos =
@@ -148,8 +150,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the map was last checked so long ago that the records of active clients may
-   * expire.
+   * Returns whether the elements that expire soon must be looked up in the kernel now. Without that
+   * lookup, the replicated records of clients that are still active could expire.
    */
   synchronized boolean isExpiryCheckDue(long now) {
     return !beforeFirstScan && now - nextExpiryCheckNanos >= 0;
@@ -224,8 +226,9 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the local element should replace the replicated record. In the first scan the
-   * newer of the two wins. In later scans the kernel wins.
+   * Returns whether the local element should replace the replicated record. In the first scan of
+   * the map, the element replaces the record only if the element is not older. In later scans, the
+   * local element takes precedence regardless of its age.
    */
   private boolean differsFromCluster(int index, Element element, long endMs) {
     known.setData(index, element.data());
@@ -378,8 +381,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the element was present and current at the last check, or its deletion is still
-   * being replicated.
+   * Returns whether the last scan or lookup found the element in the kernel and the replicated
+   * state was not newer. Also returns true while the element's deletion is still being replicated.
    */
   synchronized boolean isElementKnown(Bytes key) {
     int index = known.find(key);

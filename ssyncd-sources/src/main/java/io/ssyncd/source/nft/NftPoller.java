@@ -264,7 +264,8 @@ final class NftPoller implements Runnable {
       registry.markStale();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
-      // The socket was closed because unread responses may remain in it after an error.
+      // Close the connection to nftables, because unread responses may remain in its socket after
+      // an error.
       closeMaps();
       schedule.skip(name, System.nanoTime());
       if (health.warn(

@@ -65,7 +65,8 @@ record NftSetDeclaration(
         case 17 -> limit = NftElementLimits.limitNameOf(from.nested());
         case 18 -> limit = NftElementLimits.findLimit(from.nested());
         default -> {
-          // Other attributes do not affect the elements.
+          // Ignore all remaining attributes of the set declaration, because they do not affect the
+          // set's elements.
         }
       }
     }

@@ -160,9 +160,9 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Returns whether this source is ingesting and saw the element in its last scan of the same map
-   * instance. If the kernel now lacks such an element, the element was deleted on purpose and must
-   * not be written back. Thread-safe.
+   * Returns whether this source replicates changes as the leader and saw the element in its last
+   * scan, and the map has not been re-created since. If the kernel now lacks such an element, the
+   * element was deleted on purpose and must not be written back. Thread-safe.
    *
    * @param key the key in the kernel's byte layout
    */
@@ -173,7 +173,8 @@ public final class NftSource implements SessionSource {
 
   @Override
   public SourceStatus status() {
-    // Hide the warnings while the source is not ingesting, because they may be out of date.
+    // Hide the warnings while this source is stopped or runs on a standby, because they may be out
+    // of date.
     boolean stopped = poller == null || standby;
     return new SourceStatus(
         stopped ? availability.isAvailable() : health.connected(),

@@ -7,6 +7,8 @@ import org.jspecify.annotations.Nullable;
  * An error with which the kernel rejected an nftables write. No part of that transaction was
  * applied.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param key the first element that the kernel rejected, or null if the error names no element
  * @param why the type of error
  */

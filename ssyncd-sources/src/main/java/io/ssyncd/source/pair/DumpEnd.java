@@ -10,6 +10,8 @@ import java.time.Duration;
  * master polls for requests only every 0.6 s and sends live changes until then.
  *
  * <p>Not thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class DumpEnd {
   /** The dump is considered complete if no frame arrives for this long. */

@@ -171,8 +171,9 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Remembers the key of a record whose frame changed nothing, for the import statistics. Does so
-   * only if the record was imported earlier or the cluster already has it.
+   * Adds the key of a skipped frame to the imported keys, which the import statistics count. A
+   * frame is skipped if it changes nothing. The key is added only if the record was imported
+   * earlier or the cluster already has the record.
    */
   private void trackSkipped(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {
@@ -317,7 +318,10 @@ final class LegacyFrameImporter {
     return counts;
   }
 
-  /** When a record that the legacy master has deleted is deleted from the cluster. */
+  /**
+   * Specifies whether a deletion that the legacy master reports is applied to the cluster
+   * immediately or after a delay.
+   */
   private enum Deletion {
     /**
      * The deletion is applied immediately, because the record has reached the end of its lifetime.

@@ -68,8 +68,9 @@ final class LegacyJiffiesConverter {
   private long lastLive;
 
   /**
-   * Tracks, for a set of timestamps, the newest one and the lowest upper bound for the time at
-   * which the jiffies counter was zero.
+   * Estimates the wall-clock time at which the legacy master's jiffies counter was zero. Each
+   * received timestamp gives an upper bound for that time, and the lowest bound is kept. The newest
+   * timestamp is kept as well.
    */
   private static final class OriginEstimate {
     long zeroMs = Long.MAX_VALUE;

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The legacy daemon writes correct lengths, so a frame with invalid fields is emitted as {@link
  * PairFrame.Refused} and decoding continues. A wrong magic number, an unknown type or a length
  * below the header size means that framing is lost, which is fatal.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class PairDecoder {
   private final byte[] frame = new byte[MAX_FRAME];

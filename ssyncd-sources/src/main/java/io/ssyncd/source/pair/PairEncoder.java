@@ -11,6 +11,8 @@ import java.util.Optional;
  * Encodes frames of the legacy pair protocol; see {@link PairFrame}. Each method appends one frame
  * to a buffer, which must have {@link #MAX_FRAME} bytes free. The buffer's byte order is ignored
  * and left unchanged.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class PairEncoder {
   /** The maximum length of a frame, in bytes. */

@@ -21,6 +21,8 @@ import java.util.Arrays;
  *
  * <p>A backup sends type 8. The master then sends all xt_recent entries, all sessions and finally
  * live changes. The dump has no end marker.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public sealed interface PairFrame {
   /** Type 8: a backup requests a full dump followed by live changes. */

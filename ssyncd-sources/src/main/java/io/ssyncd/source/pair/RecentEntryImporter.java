@@ -103,7 +103,8 @@ final class RecentEntryImporter {
     if (row == null) {
       return false;
     }
-    // A frame that replaces an already deferred entry counts as an update.
+    // Count the frame as an update if it replaces an entry that is still waiting for its timestamps
+    // to be converted.
     counters.updated += row.deferred ? 1 : 0;
     row.deferred = true;
     return true;
@@ -122,8 +123,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Converts an entry that {@link #defer} stored, and returns the entry to replicate. Returns null
-   * if the entry is unknown, unchanged or outdated.
+   * Converts the timestamps of an xt_recent entry that {@link #defer} stored from jiffies to
+   * wall-clock time, and returns the entry to replicate. Returns null if the entry is unknown,
+   * unchanged or older than the replicated entry.
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
     RawEntry row = rawEntries.get(key);

@@ -18,8 +18,8 @@ public final class PollSchedule {
   static final double MAX_SHARE = 0.06;
 
   /**
-   * The additional share of one CPU for the early scans that {@link #hint} triggers. Scheduled and
-   * early scans together use at most 8 % of one CPU.
+   * The additional share of one CPU for early scans, which run when an event suggests that a table
+   * has changed; see {@link #hint}. Scheduled and early scans together use at most 8 % of one CPU.
    */
   static final double HINT_SHARE = 0.02;
 
@@ -27,21 +27,22 @@ public final class PollSchedule {
   static final int QUIET_SCANS = 10;
 
   /**
-   * The highest CPU cost of a scan for which a table counts as cheap, about 10,000 entries on
-   * current kernels. Cheap tables are scanned early after a change hint, and do not wait for
-   * expensive tables.
+   * A table counts as cheap if one scan takes at most this much CPU time, which corresponds to
+   * about 10,000 entries on current kernels. Cheap tables are scanned early when an event suggests
+   * a change, and do not wait for expensive tables.
    */
   static final long CHEAP_NANOS = 5_000_000;
 
   /**
-   * A table's scan cost is the minimum of this many recent scans, which filters out cold starts and
-   * interrupts.
+   * The number of recent scans from which a table's scan cost is estimated. The lowest CPU time
+   * among them is used, which filters out cold starts and interrupts.
    */
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * The longest scan interval while a table's cost is still being measured, unless its scans are
-   * very expensive.
+   * The upper limit for a table's scan interval during its first few scans, while its scan cost is
+   * still being measured. The limit is raised if the scans would otherwise use more than {@link
+   * #WARM_UP_SHARE} of a CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
 
@@ -90,8 +91,9 @@ public final class PollSchedule {
   }
 
   /**
-   * Returns how many nanoseconds to sleep until one of the tables is due. The sleep may be longer
-   * by up to an eighth of a table's interval, to batch scans, except after a {@link #hint}.
+   * Returns how many nanoseconds to sleep until the next scan of one of the named tables is due. To
+   * run several scans in one wake-up, the sleep may be longer by up to an eighth of a table's scan
+   * interval. An early scan that {@link #hint} requested is not delayed in this way.
    *
    * @param maxNanos the upper limit for the result
    */
@@ -141,9 +143,10 @@ public final class PollSchedule {
   }
 
   /**
-   * Signals that any table may have changed. Each cheap table becomes due immediately, or 10 ms
-   * after its last scan. These early scans have their own CPU budget, so the first hint after an
-   * idle period always takes effect.
+   * Requests early scans, because an event suggests that some table has changed. Each table that is
+   * cheap to scan ({@link #isCheap}) becomes due immediately, but no sooner than 10 ms after its
+   * last scan. Early scans have their own CPU budget, so the first request after an idle period
+   * always takes effect.
    */
   public void hint(long now) {
     for (Map.Entry<String, Timing> each : tables.entrySet()) {

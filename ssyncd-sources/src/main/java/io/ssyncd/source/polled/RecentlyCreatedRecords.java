@@ -7,10 +7,12 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Remembers the records that this host created because it had none for a client. If the cluster
- * already had a record for that client, the client was moved to another backend by accident. The
- * replicated backend then wins, unless the client stays on the new backend for {@link
- * #SETTLE_TIME}. For records that are no longer remembered, the newer record wins. Thread-safe.
+ * Remembers the records that this host created because it had no record for a client. Thread-safe.
+ *
+ * <p>If the cluster already had a record for that client, this host has moved the client to another
+ * backend by accident. The backend in the replicated record then takes precedence, unless the
+ * client stays on the new backend for {@link #SETTLE_TIME}. Once this class has forgotten a record,
+ * the newer of the local and the replicated record takes precedence.
  */
 public final class RecentlyCreatedRecords {
   /**
@@ -19,7 +21,10 @@ public final class RecentlyCreatedRecords {
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
-  /** An entry that was not updated for this long belongs to an earlier session of the client. */
+  /**
+   * How long a record's creation time stays valid without an update. After this time, a record with
+   * the same key counts as a new session of the client.
+   */
   static final Duration EXPIRY = Duration.ofMinutes(10);
 
   private static final int MAX_ENTRIES = 16_384;
@@ -31,8 +36,8 @@ public final class RecentlyCreatedRecords {
   private final Map<SessionKey, Entry> entries = new LinkedHashMap<>();
 
   /**
-   * Records a locally created record. Repeated calls within {@link #EXPIRY} keep the first creation
-   * time.
+   * Remembers that this host created a record for a client at {@code atMs}. Repeated calls within
+   * {@link #EXPIRY} keep the first creation time.
    */
   public synchronized void onCreated(SessionKey key, long atMs) {
     Entry before = entries.get(key);
@@ -41,8 +46,8 @@ public final class RecentlyCreatedRecords {
   }
 
   /**
-   * Records that this host deleted a record on purpose, so that the client's next backend is not
-   * treated as an accidental change.
+   * Remembers that this host deleted a client's record on purpose. If the client then gets a
+   * different backend, that backend is accepted instead of being reverted as an accidental change.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
     put(key, new Entry(LONG_AGO, atMs));

@@ -34,7 +34,7 @@ public final class Reporter {
   private boolean stopped;
   private boolean overflowed;
 
-  /** Creates a publisher for one run of a poller. */
+  /** Creates a reporter that passes the changes from one run of a poller to the ingest queue. */
   public Reporter(Intake intake, SourceHealth health) {
     this.intake = intake;
     this.health = health;
@@ -50,12 +50,15 @@ public final class Reporter {
     return intake instanceof StandbyAdapter;
   }
 
-  /** Stops publishing. No change reaches the ingest queue after this method returns. */
+  /** Stops this reporter. No change reaches the ingest queue after this method returns. */
   public synchronized void silence() {
     stopped = true;
   }
 
-  /** Returns whether {@link #silence} has stopped this publisher. */
+  /**
+   * Returns whether this reporter was stopped by {@link #silence} and no longer passes changes to
+   * the ingest queue.
+   */
   public synchronized boolean isSilent() {
     return stopped;
   }
@@ -67,13 +70,19 @@ public final class Reporter {
     return overflowed;
   }
 
-  /** Reports a new or changed record. Returns false if this publisher has been stopped. */
+  /**
+   * Submits a new or changed record for replication. Returns false if this reporter has been
+   * stopped.
+   */
   public synchronized boolean put(SessionRecord record) {
     deletions.remove(record.key());
     return offer(new Mutation.Put(record));
   }
 
-  /** Reports a deleted record. Returns false if this publisher has been stopped. */
+  /**
+   * Submits the deletion of a record for replication, except on a standby. Returns false if this
+   * reporter has been stopped.
+   */
   public synchronized boolean delete(SessionKey key) {
     if (isStandby()) {
       return !stopped;
@@ -105,7 +114,10 @@ public final class Reporter {
     boolean unused = offer(new Mutation.ClearScope(table));
   }
 
-  /** Forgets the deletions that are now visible in the replicated state. */
+  /**
+   * Stops tracking each reported deletion that has been committed, which shows as the record's
+   * absence from the replicated state.
+   */
   public synchronized void confirm() {
     if (!deletions.isEmpty() && !stopped) {
       TableView table = intake.table();
@@ -117,8 +129,8 @@ public final class Reporter {
   }
 
   /**
-   * Reports the unconfirmed deletions again. Called when the ingest queue has space after an
-   * overflow.
+   * Resubmits the deletions that have not been committed yet. Called when the ingest queue has
+   * space again after an overflow.
    */
   public synchronized void resume() {
     overflowed = false;

@@ -17,6 +17,9 @@ public final class StandbyAdapter implements Intake {
   private final Predicate<SessionRecord> fromClient;
 
   /**
+   * Creates an adapter that forwards the records that clients have used since {@code sinceMs} to
+   * {@code target}.
+   *
    * @param fromClient returns false for a record that ssyncd itself may have written to this
    *     standby's kernel
    */

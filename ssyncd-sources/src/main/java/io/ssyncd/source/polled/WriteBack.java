@@ -10,15 +10,17 @@ import java.time.Duration;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class WriteBack {
-  /** The minimum interval between two write-back requests. */
+  /**
+   * The minimum interval between two requests to write the replicated records back to the kernel.
+   */
   public static final Duration PAUSE = Duration.ofSeconds(10);
 
   private boolean requested;
   private long lastNanos;
 
   /**
-   * Returns true, and starts a new interval, if a write-back request is allowed at {@code now} (in
-   * nanoseconds).
+   * Returns whether the replicated records may be written back to the kernel at {@code now} (in
+   * nanoseconds). After a result of true, further requests are refused for {@link #PAUSE}.
    */
   public synchronized boolean request(long now) {
     if (requested && now - lastNanos < PAUSE.toNanos()) {

@@ -6,6 +6,9 @@ package io.ssyncd.source.pound;
 public enum Adopt {
   /** Replicates the local sessions that the cluster lacks or has in an older version. */
   NEWER,
-  /** Only counts the local sessions. Each one is replicated when its client next uses it. */
+  /**
+   * The sessions that Pound already holds are counted but not replicated. Each session is
+   * replicated only when its client next uses it.
+   */
   NEVER
 }

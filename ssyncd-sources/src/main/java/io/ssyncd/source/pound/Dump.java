@@ -3,6 +3,8 @@ package io.ssyncd.source.pound;
 /**
  * The result of a completed session dump from Pound.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param generation the dump's sequence number on this link
  * @param end how the end of the dump was detected
  * @param liveness whether Pound still sends session events
@@ -22,7 +24,10 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
 
   /** The result of checking whether Pound sends session events. */
   public enum Liveness {
-    /** Pound reported the dummy session that was written just before the dump. */
+    /**
+     * Pound sends session events: it reported the dummy session that ssyncd wrote just before
+     * requesting the dump.
+     */
     LIVE,
     /**
      * The check was inconclusive: Pound sent only other sessions, or no dummy session could be
@@ -37,8 +42,8 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
   }
 
   /**
-   * Returns whether Pound was shown to send events, so that a session's absence from this dump is
-   * meaningful.
+   * Returns whether Pound was shown to send session events during this dump. Only then does a
+   * session's absence from the dump show that Pound no longer has the session.
    */
   public boolean proves() {
     return liveness == Liveness.LIVE;

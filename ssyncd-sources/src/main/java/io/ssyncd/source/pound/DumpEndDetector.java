@@ -63,9 +63,9 @@ final class DumpEndDetector {
   }
 
   /**
-   * How long to wait after Pound has read the dump request before sending the marker frame. The
-   * delay keeps Pound from reading both frames in one {@code recv} call, with a safety factor of
-   * about 10,000.
+   * How long to wait after Pound has read the dump request before sending the marker, a frame that
+   * Pound ignores and that reveals the end of the dump. The delay keeps Pound from reading both
+   * frames in one {@code recv} call, and is about 10,000 times as long as necessary.
    */
   static final long MARKER_DELAY_NANOS = 5_000_000;
 
@@ -113,7 +113,8 @@ final class DumpEndDetector {
   }
 
   /**
-   * Handles a received canary (test session), which may belong to this dump or to an earlier one.
+   * Handles a canary that Pound reported. A canary is a dummy session that ssyncd writes before a
+   * dump to check that Pound sends events. The canary may belong to this dump or to an earlier one.
    */
   void onCanary(HttpKey key) {
     if (key.equals(canary)) {

@@ -20,9 +20,10 @@ final class EventStreamCheck {
   }
 
   /**
-   * Records that a dump from the process returned no events.
+   * Records that the Pound process sent no session events in response to a dump request, and
+   * schedules the next check.
    *
-   * @return the number of consecutive such dumps
+   * @return the number of consecutive failed checks of this process
    */
   synchronized int recordFailure(PeerProcess checkedProcess, long nowNanos) {
     consecutiveFailures = checkedProcess.equals(process) ? consecutiveFailures + 1 : 1;

@@ -54,7 +54,8 @@ public final class FarmFile {
   public record Description(@Nullable FarmConfig config, @Nullable Reason reason, String text) {}
 
   /**
-   * Creates an instance without reading the file.
+   * Creates a tracker for a farm's pound.cfg. The file is not read until {@link #refresh} is
+   * called.
    *
    * @param path the pound.cfg, or empty if unknown
    */
@@ -222,9 +223,9 @@ public final class FarmFile {
   }
 
   /**
-   * Returns the configuration that the process loaded, or why it is unknown. Writes need this
-   * configuration, because Pound reads its file only at startup and crashes on an invalid service
-   * number.
+   * Returns the configuration that the given Pound process loaded, or the reason why that
+   * configuration is unknown. Sessions can be written only if the configuration is known, because
+   * Pound reads pound.cfg only at startup and crashes on an invalid service number.
    */
   public synchronized Description describing(Peer peer) {
     PoundFarm read = readBy(peer);

@@ -40,8 +40,8 @@ final class FarmLabels {
   }
 
   /**
-   * Records that a service could be identified by a certain label (stable ID). A low-priority claim
-   * counts only if all claims to that label have low priority.
+   * A service that a certain label (stable ID) could identify. If several services match the same
+   * label, the low-priority matches are considered only if there is no other match.
    */
   private record LabelClaim(LabelledService service, boolean lowPriority) {}
 
@@ -166,8 +166,8 @@ final class FarmLabels {
   }
 
   /**
-   * Returns whether any service on the port has the backend. Both arguments are labels (stable
-   * IDs).
+   * Returns whether any service on the given listener port has the given backend. The port and the
+   * backend are passed as labels, the stable IDs that replicated sessions use.
    */
   boolean hasBackend(long port, long backend) {
     return backendsByPort.getOrDefault(port, Set.of()).contains(backend);

@@ -64,7 +64,8 @@ final class ForeignConnectionDetector {
       return now.lastModifiedTime().equals(touched.lastModifiedTime())
           && !now.lastAccessTime().equals(touched.lastAccessTime());
     } catch (IOException e) {
-      return false; // No program can connect to a file that was removed.
+      // The socket file was probably removed, in which case no program can connect to it.
+      return false;
     }
   }
 

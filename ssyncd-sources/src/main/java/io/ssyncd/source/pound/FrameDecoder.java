@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  *       first NUL instead.
  *   <li>A last access time that exceeds 32 bits.
  * </ul>
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class FrameDecoder {
   private static final int INCOMPLETE = -1;

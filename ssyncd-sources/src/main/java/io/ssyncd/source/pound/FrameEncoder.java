@@ -11,6 +11,8 @@ import java.nio.charset.StandardCharsets;
  * Encodes the frames that ssyncd sends to Pound. Send nothing else, because invalid data crashes
  * Pound. Each method appends one frame to a buffer and returns the frame's length. The buffer must
  * have {@link #MAX_FRAME} bytes free. Its byte order is ignored and left unchanged.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class FrameEncoder {
   /** The maximum length of a frame, in bytes. */

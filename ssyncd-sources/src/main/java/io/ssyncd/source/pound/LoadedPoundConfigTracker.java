@@ -19,21 +19,22 @@ final class LoadedPoundConfigTracker {
   private static final int MAX_VERSIONS = 8;
 
   /**
-   * Tolerance for a start script that writes pound.cfg and then executes Pound directly, without
-   * Pound's monitor process.
+   * How much later than Pound's measured start time pound.cfg may have changed and still count as
+   * the version that Pound loaded. This tolerance covers a start script that writes pound.cfg and
+   * then executes Pound directly, without Pound's monitor (parent) process.
    */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * Tolerance for the imprecise start time of a Pound worker, which is forked after its monitor
-   * process has read pound.cfg. A change to the file within this time is mistaken for the version
-   * that Pound loaded.
+   * The tolerance when a change of pound.cfg is compared with the imprecise start time of a Pound
+   * worker. The worker is forked after its monitor (parent) process has read pound.cfg. A change to
+   * the file within this time is mistaken for the version that Pound loaded.
    */
   private static final long FORK_SLACK_MS = 12;
 
   private final Optional<FarmConfigCache> cache;
   private final Deque<ConfigVersion> versions =
-      new ArrayDeque<>(); // The versions are ordered newest first.
+      new ArrayDeque<>(); // The remembered versions of pound.cfg are ordered newest first.
 
   /** Whether pound.cfg on disk still matches the newest remembered version. */
   private boolean newestIsCurrent;
@@ -73,8 +74,8 @@ final class LoadedPoundConfigTracker {
     if (versions.size() == MAX_VERSIONS) {
       versions.removeLast();
     }
-    // A symlink may now point to an older file. That version took effect no earlier than the
-    // previous check.
+    // If a symlink now points to an older pound.cfg, the file's change time predates the switch.
+    // That version cannot have taken effect before the previous version was last seen on disk.
     boolean older = before != null && now.lastChanged().isBefore(before.lastSeen());
     versions.addFirst(new ConfigVersion(now, older ? before.lastSeen() : now.lastChanged(), at));
     newestIsCurrent = true;

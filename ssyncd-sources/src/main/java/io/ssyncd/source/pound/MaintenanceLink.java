@@ -21,6 +21,8 @@ import org.slf4j.LoggerFactory;
  * Replicates which services and backends are disabled in the leader's Pound, so that they stay
  * disabled after a failover. The leader polls its Pound and sends the state to the other members,
  * which apply it when they write to their Pound. The state is saved on disk. Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class MaintenanceLink {
   private static final Logger log = LoggerFactory.getLogger(MaintenanceLink.class);
@@ -33,8 +35,8 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedOverrides applied;
 
   /**
-   * The encoded list of disabled and enabled services and backends that was last applied to, or
-   * read from, a Pound process.
+   * A Pound process, and the encoded list of services and backends that operators disabled or
+   * enabled, as last applied to or read from that process.
    */
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
@@ -113,15 +115,16 @@ public final class MaintenanceLink {
     AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
-      // The overrides could not be applied when this Pound was written, so this call retries them.
+      // The saved list of disabled and enabled services and backends has not been applied to this
+      // Pound process yet, so retry that first.
       List<String> unused = bringAbout(farm);
       return;
     }
     try {
       PoundOverrides now = PoundOverrides.fromDisabledFlags(farm, poundctl.readDisabledState());
       if (link.currentConnection()
-          // Use the result only if the connection is unchanged. Otherwise the result may come from
-          // a restarted Pound.
+          // Use poundctl's output only if the connection to Pound is unchanged. Otherwise the
+          // output may come from a restarted Pound.
           == connection) {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastProcess(), now.encode());

@@ -5,6 +5,8 @@ import java.io.IOException;
 /**
  * Thrown if a stream contains data that is not a valid frame. Framing cannot be recovered, so the
  * caller must reconnect.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class MalformedFrameException extends IOException {
   private static final long serialVersionUID = 1L;

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
  * session at a time. Sessions beyond {@link #bound()} are counted and ignored.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Mirror {
   private final String farm;
@@ -116,7 +118,10 @@ public final class Mirror {
     return capacity;
   }
 
-  /** Returns how many sessions were ignored because the mirror was full. */
+  /**
+   * Returns how many of Pound's sessions were ignored because this local copy had reached its
+   * capacity.
+   */
   public synchronized long overflows() {
     return overflows;
   }
@@ -175,7 +180,10 @@ public final class Mirror {
         sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
   }
 
-  /** Applies a change to a stored session's replication state, if the session still exists. */
+  /**
+   * Applies {@code change} to the stored session, to record which version was replicated or
+   * deliberately skipped. Does nothing if the session no longer exists.
+   */
   synchronized void update(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);
     if (now != null) {

@@ -66,15 +66,17 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the version of the session before Pound's latest event, or null. The value is not
-   * stored, so it is available only in listener callbacks.
+   * Returns the version of the session before Pound's latest event, or null. The previous version
+   * is not kept in the local copy of Pound's sessions, so it is available only while a listener
+   * handles that event.
    */
   @Nullable HttpSession previous() {
     return previous;
   }
 
   /**
-   * Returns the number of the most recently requested dump at the time Pound reported this session.
+   * Returns the sequence number of the latest session dump that had been requested when Pound
+   * reported this session.
    */
   long generation() {
     return generation;

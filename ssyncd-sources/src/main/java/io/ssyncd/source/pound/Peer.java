@@ -11,14 +11,16 @@ import jnr.unixsocket.Credentials;
 /**
  * The Pound process that listens on a session socket.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param process the process identity
  * @param uid the process's user ID
  * @param configuredAtMs when the process read its configuration, in wall-clock milliseconds
  */
 public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   /**
-   * Generates identities for processes in another PID namespace. They cannot be distinguished, so
-   * each connection counts as a new process.
+   * Generates identities for Pound processes in another PID namespace. ssyncd cannot tell such
+   * processes apart, so each connection counts as a new process.
    */
   private static final AtomicLong UNKNOWN_PROCESS_COUNTER = new AtomicLong();
 

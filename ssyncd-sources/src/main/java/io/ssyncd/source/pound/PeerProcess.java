@@ -13,6 +13,8 @@ import java.util.Optional;
 /**
  * Identifies a process by PID and start time, because a PID alone can be reused.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param pid the PID in this daemon's namespace
  * @param startTicks the start time in clock ticks since boot (field 22 of {@code /proc/PID/stat})
  */
@@ -23,8 +25,8 @@ public record PeerProcess(long pid, long startTicks) {
   private static final long TICKS_PER_SECOND = 100;
 
   /**
-   * A Pound worker that starts within this time after its monitor process is assumed to be the
-   * first worker.
+   * A Pound worker that starts within this time after its monitor (parent) process is assumed to be
+   * the original worker rather than a restarted one.
    */
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 
@@ -116,8 +118,8 @@ public record PeerProcess(long pid, long startTicks) {
   /** Returns the host's boot time, computed from the current wall clock and the uptime. */
   private static Optional<Long> bootMs() {
     try {
-      // A delay between reading the uptime and the clock makes the result too late, so take the
-      // minimum of several attempts.
+      // A delay between reading the uptime and reading the wall clock makes the computed boot time
+      // too late, so take the earliest of several attempts.
       long bootMs = Long.MAX_VALUE;
       for (int i = 0; i < 3; i++) {
         String uptime = Files.readString(PROC.resolve("uptime"), StandardCharsets.US_ASCII);

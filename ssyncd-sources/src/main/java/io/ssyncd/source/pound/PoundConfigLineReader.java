@@ -51,8 +51,8 @@ final class PoundConfigLineReader {
   static final int MAX_LINE_BYTES = 4095;
 
   /**
-   * The directives that affect sessions. Other lines are not retained, because they may contain
-   * secrets.
+   * The pound.cfg directives that affect sessions. Lines with any other directive are not retained,
+   * because they may contain secrets.
    */
   private static final Set<String> SESSION_DIRECTIVES =
       Set.of(
@@ -163,7 +163,8 @@ final class PoundConfigLineReader {
     try (InputStream in = Files.newInputStream(file)) {
       recordFileTimes(file);
       content = in.readNBytes(MAX_FILE_BYTES + 1);
-      // The times are read again because the file may have been modified during the read.
+      // Read the file's mtime and ctime again, because the file may have been modified while its
+      // content was read.
       recordFileTimes(file);
     } catch (IOException e) {
       throw new FarmConfigException(

@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One connection to one Pound process, used to read events, request dumps and write sessions. One
  * thread runs the read loop. Any other thread may call {@link #dump} and {@link #send}.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class PoundConnection {
   /**
@@ -81,9 +83,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Returns whether no session events can have been missed. Pound sends no events while it
-   * processes a written session. The result is therefore false after a write, until a later dump
-   * completes or {@link #nothingMissed} is called.
+   * Returns whether ssyncd has received all of Pound's session events. Pound sends no events while
+   * it processes a session that ssyncd wrote. The result is therefore false after a write, until a
+   * later dump completes or {@link #nothingMissed} is called.
    */
   public boolean isTelling() {
     return sendsBeforeLastDump == sends.get();
@@ -113,8 +115,8 @@ public final class PoundConnection {
   }
 
   /**
-   * Declares that Pound has processed all writes and that no client changed a session meanwhile, so
-   * {@link #isTelling} becomes true.
+   * Records that no session events were missed, because Pound has processed all writes and no
+   * client changed a session meanwhile. {@link #isTelling} then returns true without a new dump.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
@@ -289,8 +291,8 @@ public final class PoundConnection {
    */
   public void awaitTaken() throws IOException, InterruptedException {
     if (sender.awaitReceived()) {
-      // Pause, so that Pound does not read the marker frame in the same recv call as the preceding
-      // data.
+      // Pause before sending the marker, a frame that Pound ignores, so that Pound does not read
+      // the marker in the same recv call as the preceding data.
       TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
       sender.awaitReceived();
@@ -338,8 +340,8 @@ public final class PoundConnection {
       requestSent = true;
     } finally {
       if (!requestSent) {
-        // The request was not sent, so the lack of a response must not be mistaken for an empty
-        // dump.
+        // The dump request was not sent. Stop waiting for the dump, so that the lack of a response
+        // is not mistaken for an empty dump.
         dump = null;
       }
     }

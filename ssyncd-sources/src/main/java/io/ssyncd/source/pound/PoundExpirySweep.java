@@ -59,7 +59,8 @@ final class PoundExpirySweep {
   }
 
   /**
-   * Returns false if Pound has reported a more recent use of the session, which may not be
+   * Returns whether a session that has expired in the replicated state may be deleted. Returns
+   * false if the local Pound has reported a more recent use of the session, which may not be
    * replicated yet.
    */
   boolean isStillExpired(HttpKey key) {

@@ -140,8 +140,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether exactly one listener uses the port that {@code portLabel}, a listener's stable
-   * ID, encodes.
+   * Returns whether exactly one listener uses the given port.
+   *
+   * @param portLabel the port, encoded as a listener's label (stable ID)
    */
   boolean hasSingleListenerOn(long portLabel) {
     return IntStream.range(0, config.listeners().size())
@@ -308,8 +309,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether the key can stay as it is, because it already has its service's preferred
-   * stable ID (label) or matches no service. Returns false for a key that uses pound.cfg positions.
+   * Returns whether a replicated key needs no conversion to a different label (stable ID). That is
+   * the case if the key already has its service's preferred label, or if its label matches no
+   * service. Returns false for a key that uses pound.cfg positions.
    */
   boolean hasCurrentLabel(HttpKey key) {
     if (!key.isLabelled()) {

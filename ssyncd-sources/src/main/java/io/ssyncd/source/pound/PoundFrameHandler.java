@@ -87,8 +87,8 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Returns the number of events that were ignored because they may belong to a service outside any
-   * listener.
+   * Returns the number of session events that were ignored because they may belong to a global
+   * service, which pound.cfg declares outside any listener.
    */
   long globalServiceEventCount() {
     return global.get();
@@ -162,8 +162,9 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Records whether Pound deleted a session early or at its normal expiry. An unknown session
-   * counts as expired, because ssyncd forgets the sessions that it wrote once they have expired.
+   * Records whether Pound deleted a session early or at its normal expiry, for scheduling the next
+   * verifying dump. A session that ssyncd does not know counts as expired, because ssyncd forgets
+   * the sessions that it wrote once they have expired.
    */
   private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {

@@ -25,8 +25,8 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * Equals {@link #progressNanos} while the last frame sent is a ping. Guarded by {@link
-   * #sendLock}.
+   * The time at which the last ping was sent. If this time equals {@link #progressNanos}, nothing
+   * has been sent since that ping. Guarded by {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -72,7 +72,8 @@ final class PoundFrameSender {
   /** Stops sending. No data is sent after this method returns. */
   void close() {
     open = false;
-    // Taking the lock waits for a write in progress, which returns within the socket timeout.
+    // Acquire and release the lock to wait for any write in progress. Such a write returns within
+    // the socket timeout.
     sendLock.lock();
     sendLock.unlock();
   }
@@ -187,10 +188,11 @@ final class PoundFrameSender {
   }
 
   /**
-   * Sends control frames unless another thread is sending. The reader thread must not wait for the
-   * lock, because the sender may be waiting for Pound while Pound waits for the reader.
+   * Sends control frames, such as a ping, without waiting for the send lock. The socket reader
+   * thread must not wait for that lock, because a sending thread may be waiting for Pound while
+   * Pound waits for the reader thread.
    *
-   * @return false if another thread is sending
+   * @return false if nothing was sent because another thread is sending
    */
   boolean trySendControlFrames(Consumer<ByteBuffer> encoding) throws IOException {
     if (!sendLock.tryLock()) {

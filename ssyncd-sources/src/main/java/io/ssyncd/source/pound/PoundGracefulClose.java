@@ -80,7 +80,9 @@ final class PoundGracefulClose {
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
     if (second.write(marker) == 0) {
-      return; // A Pound that is not reading is not sending either, so there is nothing to drain.
+      // Pound is not reading from its socket. Pound then sends no events either, so the first
+      // connection needs no draining.
+      return;
     }
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     long quietSince = 0;

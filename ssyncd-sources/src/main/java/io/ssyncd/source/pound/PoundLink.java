@@ -119,7 +119,7 @@ public final class PoundLink implements AutoCloseable {
     return now;
   }
 
-  /** Returns whether {@code other} is still the current connection. */
+  /** Returns whether the given connection is still this link's active connection to Pound. */
   public boolean isCurrent(PoundConnection other) {
     return other.equals(connection);
   }
@@ -353,7 +353,9 @@ public final class PoundLink implements AutoCloseable {
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures = eventStreamCheck.recordFailure(process, System.nanoTime());
       if (consecutiveFailures
-          <= 2) { // Log only the first two failures, because the check repeats indefinitely.
+          // Warn about the missing session events only for the first two failed checks, because the
+          // check repeats indefinitely.
+          <= 2) {
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
                 + " {}",
@@ -361,8 +363,8 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // Reconnect after the first failure only. That restores the events if another program's
-      // connection had stopped them.
+      // Return false, which forces a reconnect, only after the first failed check. Reconnecting
+      // restores Pound's session events if another program's connection had stopped them.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {

@@ -89,7 +89,9 @@ public final class PoundMonitor {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");
       }
-      // Pound sends events only to its newest connection, and to none after that one is closed.
+      // Reconnect, because the other program's connection has stopped the events on ssyncd's
+      // connection. Pound sends events only to its newest connection, and sends none after that
+      // connection is closed.
       log.warn(
           "Farm {}: another program connected to {}, which stops Pound's session events."
               + " Reconnecting.",
@@ -141,7 +143,8 @@ public final class PoundMonitor {
         pingNanos = now;
       }
     } catch (IOException e) {
-      // The reading thread sees the same broken connection and reports it.
+      // Log the failed ping only at debug level, because the socket reader thread reports the
+      // broken connection.
       log.debug("Farm {}: cannot ping Pound: {}", link.config().farm(), e.toString());
     }
     return false;

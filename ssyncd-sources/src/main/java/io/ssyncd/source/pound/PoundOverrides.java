@@ -91,8 +91,10 @@ final class PoundOverrides {
   }
 
   /**
-   * Returns the listeners, services and backends to disable (true) or enable (false) so that a
-   * Pound matches these overrides.
+   * Returns the listeners, services and backends that must be disabled (true) or enabled (false),
+   * so that a Pound reflects the operators' manual poundctl changes that this object records.
+   *
+   * @param state whether each component is currently disabled in that Pound
    */
   Map<Part, Boolean> requiredChanges(PoundFarm farm, Map<Part, Boolean> state) {
     Map<Part, Boolean> due = new LinkedHashMap<>();

@@ -49,7 +49,10 @@ final class PoundPendingDeletions {
     return pending.size();
   }
 
-  /** Returns how many deletions were ignored because the capacity was reached. */
+  /**
+   * Returns how many session deletions were ignored because the maximum number of deletions was
+   * already pending.
+   */
   long overflows() {
     return overflows;
   }
@@ -68,11 +71,11 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Adds a pending deletion.
+   * Adds a session deletion whose replication is delayed.
    *
    * @param backend the session's backend, or null if unknown
-   * @param dueMs when to report the deletion, by the monotonic clock
-   * @return false if the capacity is reached
+   * @param dueMs when to submit the deletion for replication, by the monotonic clock
+   * @return false if the maximum number of deletions is already pending
    */
   boolean add(HttpKey key, @Nullable Long backend, long dueMs) {
     if (pending.containsKey(key)) {
@@ -91,7 +94,10 @@ final class PoundPendingDeletions {
     return true;
   }
 
-  /** Counts a deletion that was discarded without being queued. */
+  /**
+   * Increments the counter of discarded deletions, for a session deletion that the caller dropped
+   * instead of adding it to the pending deletions.
+   */
   void countDiscarded() {
     discardedCount++;
   }
@@ -124,14 +130,17 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns the backends of the service's deleted sessions. The set is reset when the service has
-   * no unreported deletions left.
+   * Returns the backends to which the service's recently deleted sessions were assigned. The set is
+   * reset once none of the service's deletions is waiting to be submitted for replication.
    */
   Set<Long> affectedBackends(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());
   }
 
-  /** Discards the service's unreported deletions, so that those sessions stay in the cluster. */
+  /**
+   * Discards the service's session deletions that were not yet submitted for replication, so that
+   * those sessions stay in the replicated state.
+   */
   void discardUnreported(Mirror.ServiceId service) {
     int before = pending.size();
     pending
@@ -142,7 +151,10 @@ final class PoundPendingDeletions {
     backends.remove(service);
   }
 
-  /** Returns the keys of the unreported deletions whose delay has elapsed. */
+  /**
+   * Returns the keys of the sessions whose deletion delay has elapsed, and whose deletion was not
+   * yet submitted for replication.
+   */
   List<HttpKey> dueKeys(long nowMs) {
     List<HttpKey> due = new ArrayList<>();
     pending.forEach(
@@ -176,7 +188,10 @@ final class PoundPendingDeletions {
         });
   }
 
-  /** Returns the keys of the deletions that were reported, but are not known to be committed. */
+  /**
+   * Returns the keys of the sessions whose deletion was submitted for replication, but is not yet
+   * known to be committed.
+   */
   List<HttpKey> unconfirmedKeys() {
     List<HttpKey> reportedKeys = new ArrayList<>();
     pending.forEach(

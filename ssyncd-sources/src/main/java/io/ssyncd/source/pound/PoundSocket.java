@@ -83,14 +83,17 @@ final class PoundSocket implements Closeable {
     return channel.getOption(UnixSocketOptions.SO_PEERCRED);
   }
 
-  /** Returns the view of the kernel's socket buffers that belongs to the reader thread. */
+  /**
+   * Returns the object with which the reader thread queries this socket's kernel send and receive
+   * queues. Other threads must not use the object.
+   */
   SocketQueue queue() {
     return queue;
   }
 
   /**
-   * Returns a new view of the kernel's socket buffers for a sending thread, because a view is not
-   * thread-safe.
+   * Creates a separate object with which a sending thread can query this socket's kernel queues.
+   * Each thread needs its own {@link SocketQueue}, because that class is not thread-safe.
    */
   SocketQueue newSenderQueue() {
     return new SocketQueue(channel.getFD());

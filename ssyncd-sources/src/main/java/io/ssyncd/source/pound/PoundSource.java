@@ -42,13 +42,15 @@ public final class PoundSource implements SessionSource {
 
   /**
    * Publishes session changes while this member is a standby. The field stays set after this member
-   * becomes the leader, to receive the session events that {@link #publisher} does not handle yet.
+   * becomes the leader, so that no session event is lost before the leader's {@link #publisher}
+   * starts publishing.
    */
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * The wall clock's offset from the cluster's time when a rewrite of Pound's sessions was last
-   * requested. Only the worker thread uses this field.
+   * The offset between this host's wall clock and the cluster's time at the last request to write
+   * all sessions to Pound again. The value prevents a second request for the same clock step. Only
+   * the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -251,26 +253,27 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Publishes the sessions that are missing or older in the replicated state. Deletes nothing.
+   * Publishes Pound's sessions that are missing or older in the replicated state. Deletes nothing.
    *
-   * <p>Only sessions that Pound reported in or after dump {@code sinceDump} are considered. The
-   * local copy of Pound's sessions may contain older entries that Pound and the cluster have
-   * already deleted, because an inconclusive dump removes nothing from that copy. If Pound still
-   * has such a session, the session's next event publishes it.
+   * <p>Only sessions that Pound reported in or after session dump number {@code sinceDump} are
+   * considered. Older entries in ssyncd's cache of Pound's sessions may be stale, because a dump
+   * that is not known to be complete removes nothing from the cache. If Pound still has such a
+   * session, the session's next event publishes it.
    */
   private void publishDifferences(PoundKeyScheme keyScheme, long sinceDump) {
     Long run;
     Intake to;
     synchronized (lock) {
-      // From here on the reader thread publishes changes itself, so no change is missed during the
-      // comparison.
+      // Enable the publishing of live session events before comparing Pound's sessions with the
+      // replicated state, so that no change during the comparison is missed.
       run = publisher.reporting(keyScheme);
       to = publisher.intake();
     }
     if (run == null || to == null) {
       return;
     }
-    // The keys were migrated first, so that newer local sessions overwrite the migrated ones.
+    // Move the replicated sessions to their current keys before publishing local sessions, so that
+    // a newer local session overwrites the moved one.
     migrateSessionKeys();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
@@ -285,10 +288,12 @@ public final class PoundSource implements SessionSource {
         }
         Mirrored session = link.mirror().find(key);
         if (session == null) {
-          continue; // Pound has deleted the session in the meantime.
+          continue; // Skip the session, because Pound has deleted it since this loop started.
         }
         if (session.generation() < sinceDump) {
-          session.setLastReplicated(null); // The replicated version of this session is unknown.
+          // The latest dump did not include this session, so clear its cached replicated version.
+          // The session's next event then publishes it.
+          session.setLastReplicated(null);
         } else {
           publisher.publishIfNewer(session, known, leftover && session.session().equals(found));
         }
@@ -424,7 +429,7 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  // The following methods may be called from any thread.
+  // The status and counter accessors of this class may be called from any thread.
 
   @Override
   public SourceStatus status() {

@@ -15,8 +15,8 @@ public final class PoundTime {
   private static final int MAX_PAST_OFFSETS = 8;
 
   /**
-   * Clock differences below this value are not corrected, so a timestamp within it does not count
-   * as being in the future.
+   * The smallest difference between the wall clock and cluster time that is corrected. A session
+   * timestamp that is ahead by less than this tolerance does not count as being in the future.
    */
   private static final long TOLERANCE_MS = HostClock.LEAST_JUMP.toMillis();
 
@@ -91,8 +91,9 @@ public final class PoundTime {
   }
 
   /**
-   * Moves a session's timestamp back by the size of the clock's forward step, to match the age that
-   * Pound sees. Has an effect only while {@link #needsRewrite} is true.
+   * Returns the session with its timestamp moved back by the amount that the wall clock has jumped
+   * forward, so that the session appears as old as it does to Pound. Returns an unchanged timestamp
+   * unless {@link #needsRewrite} is true.
    */
   public HttpSession withPoundAge(HttpSession session) {
     return shiftLastAccess(session, -significantForwardStepMs());

@@ -24,6 +24,8 @@ import java.util.concurrent.TimeoutException;
  *
  * <p>Only keys of up to {@value #MAX_KEY_BYTES} bytes are supported. Longer keys overflow a buffer
  * in poundctl 2.8a.15 and may crash it.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Poundctl {
   /** The value of {@code KEY_SIZE} in the source of Pound 2.8a.15. */

@@ -17,15 +17,17 @@ final class ProcessBinding {
    * @param written the process to which sessions were last written, or null
    */
   void bind(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
-    // Accept the connected Pound if its restart was already reported, even though writing the
-    // sessions to it failed. Otherwise the same restart would be reported twice.
+    // Normally, select the Pound process to which the sessions were written. Select the connected
+    // process instead if the caller has already reported it as a restarted Pound, even if writing
+    // to it failed. Otherwise the same restart would be reported twice.
     boolean alreadyReported = connected != null && connected.equals(reportedAsReplacement);
     bound = written == null || alreadyReported ? connected : written;
   }
 
   /**
-   * Returns whether the process is the one that {@link #bind} selected. Any other process is
-   * remembered as a restarted Pound, which the caller must report.
+   * Returns whether the given Pound process is the one whose sessions may be replicated, as
+   * selected by {@link #bind}. A false result means that Pound was restarted; this method remembers
+   * the new process, and the caller must report the restart.
    */
   boolean accepts(PeerProcess process) {
     if (process.equals(bound)) {

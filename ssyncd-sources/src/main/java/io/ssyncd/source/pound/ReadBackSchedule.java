@@ -12,18 +12,22 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadBackSchedule {
   /**
-   * Pound dumps this many sessions in well under one second, which is the longest acceptable delay
-   * for a failover.
+   * The largest number of sessions for which a standby routinely verifies its writes by requesting
+   * a session dump from Pound. A failover must wait for a running dump, and Pound dumps this many
+   * sessions in well under the acceptable delay of one second.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * A dump is due once a quarter of Pound's sessions have been written, because those writes took
-   * Pound far longer than the dump will.
+   * A standby requests a session dump to verify its writes once it has written a quarter of Pound's
+   * sessions. At that ratio, the dump costs Pound far less time than the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
-  /** A dump of this many sessions is cheap enough to follow every write. */
+  /**
+   * If Pound holds at most this many sessions, a session dump is so cheap that a standby can
+   * request one after every write.
+   */
   private static final int SMALL_FARM_SESSIONS = 1_000;
 
   /**

@@ -20,7 +20,10 @@ public final class SentSessions {
   private final Predicate<HttpSession> expired;
   private final Executor background;
 
-  /** Accessed only by the thread that writes to Pound. */
+  /**
+   * The number of sessions added since expired sessions were last removed. Only the thread that
+   * writes to Pound uses this field.
+   */
   private long addedSincePruning;
 
   SentSessions(
@@ -28,7 +31,8 @@ public final class SentSessions {
       Mirror reported,
       Predicate<HttpSession> expired,
       Executor background) {
-    // Allow extra capacity, because expired sessions stay until they are pruned.
+    // Allow more than twice the configured session limit, because expired sessions stay in this set
+    // until the next periodic cleanup.
     long bound = 2L * (config.maxSessions() + (long) MIN_ADDED_PER_PRUNING);
     this.sessions = new Mirror(config.farm(), (int) Math.min(Integer.MAX_VALUE, bound));
     this.reported = reported;

@@ -58,8 +58,8 @@ final class SessionChangePublisher {
 
   /**
    * Restarts publishing to the ingest queue {@code to}, or stops publishing if {@code to} is null.
-   * A different queue than before means that this member has just become leader, so the {@code
-   * http.adopt} policy applies to Pound's existing sessions.
+   * A new queue instance means that this member has just become leader. The setting {@code
+   * http.adopt} then decides whether the sessions that Pound already holds are replicated.
    */
   void reset(@Nullable Intake to) {
     runId++;
@@ -91,11 +91,11 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Starts publishing changes with the given key format, so that a comparison with the replicated
-   * state may begin.
+   * Starts publishing Pound's session changes with the given key format. Call this method before
+   * comparing all of Pound's sessions with the replicated state.
    *
-   * @return an ID that stays valid until the next {@link #reset}, or null if publishing is not
-   *     allowed in the current state
+   * @return the ID of this publishing run, which stays valid until the next {@link #reset}; null if
+   *     the current state does not allow publishing
    */
   @Nullable Long reporting(PoundKeyScheme by) {
     if (state != State.WAITING && state != State.REPORTING) {
@@ -115,8 +115,8 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns whether changes are being published and {@link #reset} has not been called since the
-   * given ID was issued.
+   * Returns whether the publishing run with the given ID is still active, which means that session
+   * changes are being published and {@link #reset} has not been called since the run started.
    */
   boolean reporting(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
@@ -135,11 +135,13 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Publishes a local session if it is newer than the replicated one. Two kinds of session are
-   * published only after their next change: those skipped because of {@code http.adopt = never},
-   * and those that an operator removed from the cluster but that Pound cannot delete.
+   * Publishes a session from the local Pound if it is newer than the replicated version. A session
+   * that {@code http.adopt = never} excludes, or that is a leftover, is published only after its
+   * next change.
    *
-   * @param leftover see {@link io.ssyncd.table.TableView#isLeftover}
+   * @param known the replicated version, or null if there is none
+   * @param leftover whether the session was removed from the cluster but is still in Pound; see
+   *     {@link io.ssyncd.table.TableView#isLeftover}
    */
   void publishIfNewer(Mirrored session, @Nullable HttpSession known, boolean leftover) {
     HttpSession now = session.session();
@@ -195,18 +197,21 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Handles a session that Pound reported.
+   * Handles a new or updated session that Pound reported, and publishes it unless it is throttled
+   * or publishing is suspended.
    *
-   * @return false if the session is deferred to the next full comparison, which does not happen if
-   *     leadership is lost first
+   * @param dumping whether the session may be part of a dump instead of a live event
+   * @return false if the session is left for the next full comparison of Pound with the replicated
+   *     state; that comparison does not happen if this member loses leadership first
    */
   boolean onSessionReported(Mirrored session, boolean dumping) {
     delayedDeletes.cancel(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
     }
-    // A dumped session that was never published may be older than the replicated one. The
-    // comparison after the dump decides.
+    // Do not publish a session that is known only from a dump, because it may be older than the
+    // replicated version. After the dump, all of Pound's sessions are compared with the replicated
+    // state.
     if (dumping && session.lastReplicated() == null) {
       return false;
     }
@@ -226,13 +231,15 @@ final class SessionChangePublisher {
     }
     long moved = now.lastAccessMs() - before.lastAccessMs();
     if (before.backend() != now.backend()) {
-      // Timestamps have one-second resolution. A dumped session with a different backend counts as
-      // a change only if its timestamp is strictly newer.
+      // The session's backend has changed. Always publish that for a live event. Publish a session
+      // from a dump only if it is strictly newer, because timestamps within the same second cannot
+      // be ordered.
       return !dumping || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
-    // Publish a live event even if its timestamp went backwards, because the previous timestamp may
-    // come from a clock that was ahead.
+    // Throttle last-access updates to one per interval. Also publish a live event whose timestamp
+    // went back by at least the interval, because the previous timestamp may come from a clock that
+    // was ahead.
     return moved >= interval || !dumping && moved <= -interval;
   }
 
@@ -253,8 +260,11 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Publishes, delays or ignores the deletion of a session. Returns true if the deletion was
-   * delayed.
+   * Handles a session deletion in Pound: publishes the deletion now, or delays it as the deletion
+   * policy decides. Ignores the deletion if ingest is stopped, Pound was restarted, or Pound has
+   * the session again.
+   *
+   * @return true if the deletion was delayed
    */
   private boolean deleteOrDelay(HttpKey key, @Nullable Mirrored last) {
     if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
@@ -317,7 +327,8 @@ final class SessionChangePublisher {
     HttpSession replicatedForm =
         keyScheme.toReplicatedSession(link.time().capTimestampAtNow(now)).orElse(null);
     if (replicatedForm == null) {
-      unknownServiceCount++; // The session's service or backend is not in pound.cfg.
+      // Skip and count the session, because its service or backend is not in pound.cfg.
+      unknownServiceCount++;
     } else if (offer(new Mutation.Put(replicatedForm))) {
       session.setLastReplicated(now);
     }

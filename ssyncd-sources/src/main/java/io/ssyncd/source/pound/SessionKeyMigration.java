@@ -11,7 +11,7 @@ import java.util.List;
  * sessions of renamed services.
  */
 final class SessionKeyMigration {
-  /** Moves one session to its new key. Returning false stops the migration. */
+  /** Callback that moves one replicated session from its outdated key to its current key. */
   @FunctionalInterface
   interface Mover {
     /**

@@ -6,11 +6,15 @@ import io.ssyncd.source.polled.RecentlyCreatedRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes the session changes that clients cause in a standby's Pound. Every live event comes
- * from a client, because Pound sends no events for sessions that ssyncd writes. A dumped session
- * also comes from a client if it differs both from Pound's last report and from the version that
- * ssyncd wrote. In that case, Pound dropped the session's event during a write. Guarded by the lock
- * of {@link PoundSource}.
+ * Publishes the session changes that clients cause in a standby's Pound, but not those that ssyncd
+ * itself wrote.
+ *
+ * <p>Pound sends no events for sessions that ssyncd writes, so every live event comes from a
+ * client. Pound can drop a client's event while ssyncd is writing. A session in a dump is therefore
+ * also published if it differs both from Pound's last report and from the version that ssyncd
+ * wrote.
+ *
+ * <p>Guarded by the lock of {@link PoundSource}.
  */
 final class StandbySessionPublisher {
   private final PoundLink link;
@@ -27,8 +31,9 @@ final class StandbySessionPublisher {
       RecentlyCreatedRecords created) {
     this.link = link;
     this.intake = intake;
-    // Round down, because session timestamps have one-second resolution. Both values are in cluster
-    // time.
+    // Round the start of standby mode down to a whole second, because it is compared with session
+    // timestamps, which have one-second resolution. The start time and the timestamps are both in
+    // cluster time.
     this.sinceMs = sinceMs / 1000 * 1000;
     this.keyScheme = keyScheme;
     this.created = created;
@@ -56,8 +61,9 @@ final class StandbySessionPublisher {
     if (mirrored.previous() == null && sent == null) {
       created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
-    // Skip throttling for a session that was recently created on this standby. Otherwise the local
-    // copy would stay newer than the replicated one.
+    // Publish every update of a session that was recently created on this standby, without the
+    // usual rate limit. Otherwise the session in this standby's Pound would stay newer than the
+    // replicated version.
     if (created.wasCreatedRecently(replicatedForm.key(), session.lastAccessMs())
         || shouldPublish(mirrored)) {
       intake.offer(replicatedForm);

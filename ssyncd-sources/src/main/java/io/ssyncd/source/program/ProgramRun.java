@@ -106,8 +106,8 @@ public final class ProgramRun {
     long until = System.nanoTime() + timeout.toNanos();
     boolean producedOutput = false;
     while (!child.awaitExit(Duration.ofMillis(producedOutput ? 1 : POLL_MS))) {
-      // Poll faster while there is output. A pipe holds only 64 KiB, so a verbose program would
-      // otherwise block.
+      // Drain the program's output, and poll again sooner if there was any. A pipe holds only 64
+      // KiB, so a verbose program would otherwise block.
       producedOutput = output.drainAvailable(from);
       if (System.nanoTime() - until >= 0) {
         kill(child);

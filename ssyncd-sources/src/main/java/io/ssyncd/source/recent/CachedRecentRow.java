@@ -29,7 +29,10 @@ final class CachedRecentRow {
    */
   private @Nullable RecentEntry written;
 
-  /** The newest timestamp that results from this member's write, in jiffies. */
+  /**
+   * When this member wrote the row to the kernel, the row received one or more timestamps; this
+   * field holds the newest of them, in jiffies.
+   */
   private long writtenUntil;
 
   /**

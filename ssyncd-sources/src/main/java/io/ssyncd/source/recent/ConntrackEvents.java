@@ -176,8 +176,8 @@ final class ConntrackEvents {
           boolean before = receivedEvent;
           began = System.nanoTime();
           String end = runOnce(began);
-          // If conntrack exited right after starting, its output was an error message rather than
-          // an event.
+          // If conntrack exited right after starting, its output was an error message, so do not
+          // count that output as a received event.
           receivedEvent &= before || System.nanoTime() - began > STARTUP_PERIOD_NANOS;
           if (isStopRequested()) {
             return;

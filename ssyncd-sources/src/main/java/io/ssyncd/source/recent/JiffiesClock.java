@@ -21,12 +21,17 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Thread-safe. A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the
  * first call and a minute after a clock jump.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class JiffiesClock {
   /** The number of readings per calibration. */
   static final int READINGS = 50;
 
-  /** If the jiffies counter lags by more than one tick plus this time, a clock may have jumped. */
+  /**
+   * The tolerance for the jiffies counter lagging behind its calibrated value. A lag of more than
+   * one tick plus this tolerance suggests a clock jump.
+   */
   private static final long MAX_LAG_NANOS = 50_000_000;
 
   /**
@@ -215,15 +220,18 @@ public final class JiffiesClock {
         beginOfSecondHalf = Math.min(beginOfSecondHalf, result.impliedBaseNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
-        // A jiffy started between the previous reading and this one, which bounds the error.
+        // The counter advanced between the previous reading and this one. The start of a jiffy is
+        // therefore known to within the time between the two readings, which limits the calibration
+        // error.
         result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastReadStartNanos);
       }
       last = next;
       lastReadStartNanos = readStartNanos;
     }
     awaitTick(reader, first);
-    // In a virtual machine on a busy host, all readings can lag. The difference between the two
-    // halves of the readings estimates that error.
+    // In a virtual machine on a busy host, all readings of the counter can lag. Estimate that error
+    // by comparing the offset from the first half of the readings with the offset from the second
+    // half.
     result.errorNanos = Math.max(result.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
     return result;
   }
@@ -298,8 +306,9 @@ public final class JiffiesClock {
             return true;
           }
         }
-        // Do not recalibrate immediately, because that would build the machine's temporary lag into
-        // the offset.
+        // The jiffies counter is lagging. Keep the current calibration until the lag has lasted for
+        // the maximum duration, because recalibrating during a temporary lag would produce a wrong
+        // offset.
         return observedNanos - inTimeNanos < maxLagDuration.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);

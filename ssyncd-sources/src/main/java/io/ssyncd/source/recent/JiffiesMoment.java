@@ -3,6 +3,8 @@ package io.ssyncd.source.recent;
 /**
  * An instant expressed both in jiffies and in wall-clock time, used to convert between the two. A
  * jiffies timestamp is taken to mean the middle of its tick. Immutable.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class JiffiesMoment {
   private static final long NANOS_PER_MILLI = 1_000_000;

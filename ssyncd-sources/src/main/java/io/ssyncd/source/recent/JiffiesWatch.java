@@ -41,10 +41,13 @@ public final class JiffiesWatch implements AutoCloseable {
           JiffiesMoment unused = clock.moment();
           readings++;
         } catch (IOException unreadable) {
-          // Do not log here. Callers that need the clock get the same exception and report it.
+          // The jiffies counter is unreadable, so switch to the slow sampling interval. Do not log
+          // the error, because the code that needs the clock gets the same exception and reports
+          // it.
           readings = FIRST_READINGS;
         } catch (RuntimeException e) {
-          // Keep running, because no other thread refines the calibration.
+          // Log the unexpected error at a limited rate and keep sampling, because no other thread
+          // refines the jiffies clock's calibration.
           long times = unexpectedErrors.toSay(System.nanoTime());
           if (times > 0) {
             log.error(

@@ -4,6 +4,8 @@ package io.ssyncd.source.recent;
  * The bit width of the kernel's jiffies counter ({@code unsigned long}), with the matching
  * wrap-around arithmetic. On a 32-bit kernel the counter first wraps five minutes after boot, so
  * only differences are meaningful.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public enum JiffiesWidth {
   /** A 32-bit kernel, on which jiffies wrap modulo 2^32. */

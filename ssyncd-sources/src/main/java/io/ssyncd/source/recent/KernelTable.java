@@ -195,8 +195,9 @@ public final class KernelTable {
   }
 
   /**
-   * Marks a cached row as no longer carrying the time at which ssyncd wrote it, which cancels the
-   * row's removal on expiry. Called when a packet has refreshed the row, or the row is gone.
+   * Stops ssyncd from removing this row from the kernel when its replicated entry expires. Such a
+   * removal is needed only while the row carries the time of ssyncd's write instead of a packet's
+   * time. Called when a packet has refreshed the row, or the row is gone.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);

@@ -113,8 +113,8 @@ public final class KernelTables {
   }
 
   /**
-   * Sets the predicate that identifies tables whose entries this host stores elsewhere, such as in
-   * nftables maps.
+   * Sets the predicate that identifies the xt_recent tables that need not exist on this host,
+   * because the host stores their entries in another form, such as nftables maps.
    */
   public void takenInElsewhere(Predicate<Scope> what) {
     storedElsewhere = what;
@@ -217,7 +217,8 @@ public final class KernelTables {
 
           @Override
           public void malformed(MalformedRow row) {
-            // The reader has already counted and logged the malformed row.
+            // Skip the malformed row. It was already counted, and logged at a limited rate, before
+            // this handler was called.
           }
         });
     return rows;

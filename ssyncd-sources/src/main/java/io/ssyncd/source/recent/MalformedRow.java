@@ -3,6 +3,8 @@ package io.ssyncd.source.recent;
 /**
  * Describes a row of an xt_recent table that could not be parsed.
  *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ *
  * @param table the table's name
  * @param line the 1-based line number
  * @param offset the 0-based byte offset of the error in the table's text

@@ -17,8 +17,9 @@ import org.slf4j.LoggerFactory;
  */
 final class MissingConntrackEventsCheck {
   /**
-   * The number of new clients that must appear, over at least {@link #MIN_DURATION_NANOS}, before
-   * the warning is raised. The first conntrack events may still be in transit.
+   * How many new clients must appear without any conntrack event, over at least {@link
+   * #MIN_DURATION_NANOS}, before this check warns. The threshold avoids a false warning while the
+   * first events are still in transit.
    */
   static final int MIN_CLIENTS = 3;
 

@@ -23,6 +23,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Accesses the xt_recent tables of a network namespace through {@code /proc/net/xt_recent}, or
  * through {@code /proc/PID/net/xt_recent} for another namespace.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ProcTables implements TableFiles {
   /**
@@ -88,8 +90,9 @@ public final class ProcTables implements TableFiles {
   @Override
   public boolean isEmpty(String table) throws IOException {
     try (FileChannel file = FileChannel.open(directory.resolve(table), StandardOpenOption.READ)) {
-      return file.read(ByteBuffer.allocate(1))
-          <= 0; // A one-byte buffer makes the kernel format at most one row.
+      // Read only one byte to test whether the table is empty, so that the kernel formats at most
+      // one row.
+      return file.read(ByteBuffer.allocate(1)) <= 0;
     }
   }
 

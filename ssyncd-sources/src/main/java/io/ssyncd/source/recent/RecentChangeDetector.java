@@ -34,7 +34,11 @@ final class RecentChangeDetector {
     this.reporter = reporter;
   }
 
-  /** Publishes the deletion of rows that had disappeared before their table was destroyed. */
+  /**
+   * Publishes deletions for the given addresses of a destroyed xt_recent table. Scans had found
+   * their rows missing while the table still existed, so the rows were not merely lost with the
+   * table.
+   */
   static void publishDeletions(KernelTable table, List<RecentAddress> before, Reporter reporter) {
     for (RecentAddress address : before) {
       if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
@@ -56,9 +60,9 @@ final class RecentChangeDetector {
   /**
    * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether this is the poller's first scan of the table. If so, rows that were
-   *     deleted from the kernel since this leader wrote the table are published as deletions. Other
-   *     replicated entries that the kernel lacks stay replicated.
+   * @param first whether this is the poller's first scan of the table. A first scan also publishes
+   *     the deletion of rows that have disappeared from the kernel since this leader wrote the
+   *     table. It does not delete any other replicated entry.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
@@ -117,8 +121,8 @@ final class RecentChangeDetector {
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
-      // Restart the count, because deletions that an earlier poller published may not have been
-      // committed.
+      // Reset each missing row's count of missed scans, so that its deletion is published again. A
+      // deletion that an earlier poller published may not have been committed.
       absent.forEach(gone -> gone.missedScans = 0);
       return publishMissingRowDeletions(absent);
     }

@@ -46,7 +46,10 @@ final class RecentPoller implements Runnable {
   private boolean failed;
   private boolean writeBackWanted;
 
-  /** The total CPU time spent scanning small tables between the chunks of another table's scan. */
+  /**
+   * The CPU time spent on nested scans, which are the scans of small tables that run while the scan
+   * of another table is paused between two chunks.
+   */
   private long nestedScanCpuNanos;
 
   private long lastNestedScanNanos;

@@ -5,6 +5,8 @@ import java.util.Arrays;
 /**
  * An immutable row of an xt_recent table, with timestamps in this host's raw jiffies. Rows are
  * compared to detect changes.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class RecentRow {
   private final RecentAddress address;

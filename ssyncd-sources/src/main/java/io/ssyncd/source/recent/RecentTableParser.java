@@ -12,6 +12,8 @@ import java.util.Arrays;
  * See recent_seq_show in the kernel's net/netfilter/xt_recent.c. IPv6 addresses are not compressed.
  * A malformed row is reported and skipped. An instance parses one table once, and is not
  * thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class RecentTableParser {
   /**

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks which xt_recent tables exist on this host, and warns about missing ones. A table exists
- * only while an iptables rule uses it, so its entries stay in the replicated state when it
- * disappears. Each poller has its own instance; not thread-safe.
+ * Tracks which xt_recent tables exist on this host, and warns about missing ones. A table
+ * disappears whenever its last iptables rule is removed. That does not delete the table's entries
+ * from the replicated state. Each poller has its own instance; not thread-safe.
  */
 final class RecentTableTracker {
   private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);

@@ -1,6 +1,10 @@
 package io.ssyncd.source.recent;
 
-/** Receives the rows of an xt_recent table as they are parsed. */
+/**
+ * Receives the rows of an xt_recent table as they are parsed.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public interface RowHandler {
   /**
    * Called for each valid row.

@@ -5,6 +5,8 @@ import java.util.Arrays;
 /**
  * A mutable view of the xt_recent row that was just parsed. The parser reuses it for each row. Not
  * thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class RowView {
   /**

@@ -5,7 +5,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/** Access to the kernel's xt_recent directory, which has one file per table. Thread-safe. */
+/**
+ * Access to the kernel's xt_recent directory, which has one file per table. Thread-safe.
+ *
+ * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ */
 public interface TableFiles {
   /** The maximum number of tables that are listed. */
   int MAX_TABLES = 4096;

@@ -23,9 +23,9 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * Within this many seconds of the jiffies counter passing 2^32, the tick length is not estimated
-   * from the uptime. The estimate would be unreliable, because the counter's start time was seen to
-   * be off by 0.25 s.
+   * The tick length is not estimated from the uptime while the jiffies counter is within this many
+   * seconds of 2^32. The estimate divides by the time since the counter passed 2^32. That time was
+   * seen to be off by 0.25 s, which matters when it is short.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

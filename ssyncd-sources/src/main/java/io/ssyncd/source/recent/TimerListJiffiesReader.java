@@ -72,7 +72,8 @@ final class TimerListJiffiesReader implements JiffiesReader {
     long after = 0;
     buffer.clear().limit(FIRST_BYTES);
     while (jiffies == null && total < MAX_BYTES && list.read(buffer) > 0) {
-      // Take the time before parsing the chunk, because parsing is slow in an emulated machine.
+      // Record the time of this read before parsing the data, because parsing is slow on an
+      // emulated CPU and would make the recorded time too late.
       long read = System.nanoTime();
       boolean before = cpuSectionSeen;
       total += buffer.position();
@@ -92,8 +93,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
               + total
               + " bytes");
     }
-    // Do not use the file's "now at" time. If this thread is descheduled while the kernel formats
-    // the list, the jiffies value is much later than that time.
+    // Pair the jiffies value with the time measured after the read, not with the "now at" time in
+    // timer_list. If this thread is descheduled while the kernel formats the file, the kernel
+    // samples the jiffies counter long after the "now at" time.
     return new Reading(after, count);
   }
 

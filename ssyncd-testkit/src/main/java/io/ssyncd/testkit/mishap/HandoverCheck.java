@@ -57,8 +57,9 @@ final class HandoverCheck {
     round.recordStatuses("after the handover", testbed.statuses());
     long servingAt = System.nanoTime();
     handover.undo(leader);
-    // Wait for the former leader's JVM to start, so that its startup does not count as recovery
-    // time. The recovery check below reports a daemon that never responds.
+    // Wait until the former leader's daemon responds, so that JVM startup does not count as
+    // recovery time. Ignore a timeout, because the subsequent wait for recovery reports a daemon
+    // that never responds.
     boolean unused = Wait.until(TAKEOVER_LIMIT, () -> Status.fetchFrom(leader).error() == null);
     Optional<Duration> recovery =
         new RecoveryOperator(testbed).awaitRecovery(MishapCheck.RECOVERY_LIMIT, round);

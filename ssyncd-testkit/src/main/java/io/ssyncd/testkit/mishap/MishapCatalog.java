@@ -53,7 +53,7 @@ final class MishapCatalog {
     String flushIptables = "iptables-legacy -w -t nat -F";
     return List.of(
         persistent("nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
-        // Flushing a table deletes its rules and keeps its maps.
+        // "nft flush table" deletes the table's rules but keeps its maps.
         persistent("nft-rules-deleted", target -> flushNft(target, "table inet shop"), loadNft),
         selfHealing("nft-map-flushed", target -> flushNft(target, "map inet shop clients4")),
         persistent(

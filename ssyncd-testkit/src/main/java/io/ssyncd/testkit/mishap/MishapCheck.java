@@ -81,9 +81,9 @@ final class MishapCheck {
   }
 
   /**
-   * Waits until no member reports a healthy cluster, or until the cluster has recovered from a
-   * transient fault. After a timeout, {@link #checkStatusGuarantee} decides whether the reported
-   * status is justified.
+   * After faults were injected, waits until every member reports the cluster as unhealthy, or until
+   * the cluster has recovered from a transient fault. A timeout is not a failure, because {@link
+   * #checkStatusGuarantee} then tests whether the healthy status is true.
    */
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
@@ -93,8 +93,8 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().sendRequestFromEachClient().isEmpty();
-    // Give a transient fault time to clear. Otherwise a slow host would still be unhealthy, and the
-    // failover check would be skipped.
+    // If all faults are transient, first wait for the cluster to recover. The failover is tested
+    // only if a member reports a healthy cluster, so a slow host would otherwise skip that test.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }
@@ -161,8 +161,9 @@ final class MishapCheck {
     traffic.interruptions().reset();
     long killedAt = System.nanoTime();
     leader.powerOff();
-    // Measure the interruption until a new leader holds the VIP, because the VIP can move more than
-    // once during a failover.
+    // Keep measuring the service interruption until a new leader holds the VIP and serves all
+    // clients. The first VIP move is not enough, because the VIP can move more than once during a
+    // failover.
     boolean tookOver =
         Wait.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,

@@ -41,7 +41,10 @@ import org.jspecify.annotations.Nullable;
 final class MishapClientTraffic implements AutoCloseable {
   static final int REGULAR_CLIENTS_PER_KIND = 30;
 
-  /** The interval at which one of the long-lived clients of each farm sends a request. */
+  /**
+   * The time between two requests of long-lived clients to the same farm. Only one client of the
+   * farm sends a request each time.
+   */
   private static final long PROBE_MILLIS = 100;
 
   private static final int CONNECT_TIMEOUT_MILLIS = 900;
@@ -70,7 +73,10 @@ final class MishapClientTraffic implements AutoCloseable {
     final String address;
     final boolean regular;
 
-    /** Held during a request, so that responses are recorded in order. Guards the fields below. */
+    /**
+     * Held during each of this client's requests, so that responses are recorded in order. Guards
+     * the client's backend and the time of its assignment.
+     */
     final ReentrantLock lock = new ReentrantLock();
 
     volatile @Nullable String backend;

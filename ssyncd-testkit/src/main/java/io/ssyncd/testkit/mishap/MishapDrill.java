@@ -26,7 +26,10 @@ public final class MishapDrill {
   private static final List<String> PROGRAMS =
       List.of("ip", "nft", "iptables-legacy", "keepalived", "curl");
 
-  /** Runs the test rounds of the mode selected on the command line. */
+  /**
+   * The sequence of test rounds for one mode of the fault injection test: faults, handovers or the
+   * false alarm check.
+   */
   private interface Plan {
     void run(MishapRoundRunner rounds) throws IOException, InterruptedException;
   }

@@ -107,8 +107,9 @@ final class MishapTestbed implements AutoCloseable {
     }
     NetworkNamespace clients = hosts.get(BALANCERS);
     clients.run("ip", "route", "add", "local", MishapFarms.CLIENT_NETWORK, "dev", "lo");
-    // The client host acts as a router, so it must not use a client's address as the source of its
-    // ARP requests.
+    // Make the clients' host send ARP requests from its interface address (arp_announce = 2)
+    // instead of a simulated client's address. The balancers reach the clients through that host as
+    // a router.
     clients.run("sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce");
     for (String backend : MishapFarms.BACKENDS) {
       hosts.get(BALANCERS + 1).run("ip", "address", "add", backend + "/24", "dev", "eth0");

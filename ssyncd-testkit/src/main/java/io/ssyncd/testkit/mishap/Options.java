@@ -46,8 +46,8 @@ record Options(
   /** The CPU time that the simulated Pound spends on each session that is written to it. */
   enum WriteCost {
     /**
-     * Spends as much CPU time as Pound 2.8a.15, which moves its whole receive buffer for each
-     * written session.
+     * The simulator spends as much CPU time on each written session as the real Pound 2.8a.15,
+     * which copies its whole receive buffer for each session.
      */
     POUND,
     NONE

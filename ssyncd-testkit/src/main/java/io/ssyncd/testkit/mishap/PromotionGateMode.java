@@ -3,8 +3,9 @@ package io.ssyncd.testkit.mishap;
 import java.util.Locale;
 
 /**
- * The values of the setting {@code promotion.gate}. A member that is not ready to serve only has a
- * lower VRRP priority with {@code priority}, and must not hold the VIP with {@code strict}.
+ * The values of the setting {@code promotion.gate}, which controls how keepalived treats a member
+ * that is not ready to serve. With {@code priority}, such a member gets a lower VRRP priority. With
+ * {@code strict}, such a member must not hold the VIP.
  */
 enum PromotionGateMode {
   PRIORITY,

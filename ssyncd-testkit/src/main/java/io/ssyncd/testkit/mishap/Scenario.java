@@ -44,8 +44,8 @@ record Scenario(List<Step> steps) {
       Step second =
           new Step(
               MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())), randomRole(random));
-      // Never inject the same fault twice in a round, because erasing two of three data directories
-      // would exceed what Raft tolerates.
+      // Never inject the same fault twice in a round. For example, the fault that erases a data
+      // directory could hit two of the three members, which Raft does not tolerate.
       boolean pair =
           random.nextDouble() < SHARE_OF_PAIRS && !second.mishap().equals(first.mishap());
       scenarios.add(new Scenario(pair ? List.of(first, second) : List.of(first)));

@@ -13,7 +13,7 @@ final class Wait {
 
   private Wait() {}
 
-  /** A condition that may need I/O. */
+  /** A condition to poll, whose evaluation may perform I/O and throw checked exceptions. */
   interface Condition {
     boolean holds() throws IOException, InterruptedException;
   }

@@ -41,8 +41,8 @@ final class DatasetWorkload implements Workload {
       testbed.awaitDatasetLive(leader);
     }
     TreeEdits.apply(testbed.datasetDirectory(leader), round);
-    // Wait for the next second, because retention keeps only the newest dataset snapshot of each
-    // second.
+    // Wait for the next second before taking a snapshot. The retention policy keeps only one
+    // dataset snapshot per second, so it would otherwise delete the previous snapshot.
     testbed
         .cluster()
         .awaitThat("the next second", () -> Instant.now().getEpochSecond() > newestEpochSecond);

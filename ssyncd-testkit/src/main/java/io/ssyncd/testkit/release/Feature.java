@@ -17,7 +17,8 @@ public enum Feature {
   private final String description;
 
   @SuppressWarnings(
-      // The warning is suppressed because the list comes from List.of and is immutable.
+      // Error Prone's warning about mutable enum fields does not apply, because the list comes from
+      // List.of.
       "ImmutableEnumChecker")
   private final List<String> programs;
 

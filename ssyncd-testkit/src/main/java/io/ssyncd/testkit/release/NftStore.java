@@ -34,8 +34,8 @@ final class NftStore implements RecordStore {
       Pattern.compile("(\\S+(?: \\. \\d+)?)(?: timeout \\S+)? expires \\S+ : (0x\\w+)");
 
   /**
-   * Creates the maps and rules that use them. A member does not report itself ready for failover if
-   * no rule uses its maps.
+   * Creates the nftables maps on each host, together with rules that use the maps. The rules are
+   * needed because a member whose maps are unused does not report itself ready for failover.
    */
   NftStore(List<Host> hosts) {
     hosts.forEach(host -> runNft(host, RULES));

@@ -107,8 +107,8 @@ public final class ReleaseTestbed implements AutoCloseable {
     ClusterSpec spec =
         ClusterSpec.in(directory)
             .members(MEMBERS.toArray(String[]::new))
-            // The tests move leadership explicitly. The long timeout prevents spurious elections on
-            // a busy machine.
+            // Use a long election timeout to prevent spurious elections on a busy machine. The
+            // tests transfer leadership explicitly, so they need no fast failover.
             .electionTimeout(Duration.ofSeconds(5))
             // The long deadline lets a new leader finish writing the replicated records to its
             // Pound and kernel before it starts to replicate local changes.
@@ -166,14 +166,16 @@ public final class ReleaseTestbed implements AutoCloseable {
    */
   private List<Host> setUpDisks(
       ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
-    // Dataset snapshots are taken on request only, and all of them are kept.
+    // Set the snapshot interval and retention so high that a test sees only the dataset snapshots
+    // that it requests, and none of them is pruned.
     spec.addConfigLine("data { every = 1 h, min-free = 0 % }")
         .addConfigLine("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
     List<Host> withDisks = new ArrayList<>();
     for (String member : MEMBERS) {
       DataHost disk = newDisk.apply(member);
       disks.put(member, disk);
-      // An updated access time would count as a change of the dataset.
+      // Mount with noatime, because an updated file access time would count as a change of the
+      // dataset.
       disk.run("mount", "-o", "remount,noatime", disk.mountPoint().toString()).assertSuccess();
       spec.addMemberConfigLine(
           member,

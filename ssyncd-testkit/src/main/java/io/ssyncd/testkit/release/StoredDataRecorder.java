@@ -86,7 +86,8 @@ public final class StoredDataRecorder {
     addEntryToPurge(leader);
     expected.set("savedRecords", records(leader));
     leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
-    // A purge makes every member take a Raft snapshot and drop the log before it.
+    // Purge an entry to force log compaction: the purge command makes every member take a Raft
+    // snapshot and discard the earlier log entries.
     leader.runCtl("purge", "--address", PURGED_ADDRESS, "--yes").assertSuccess();
 
     runWorkloadsWithLeader("lb3");
@@ -97,8 +98,8 @@ public final class StoredDataRecorder {
     expected.set("fileTrees", JSON.valueToTree(fileSet.versions()));
     expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.generations()));
-    // The digest command commits a log entry and waits for all members, so that every member's log
-    // holds the recorded state.
+    // Run the digest command only as a barrier: it commits a log entry and waits for all members,
+    // so every member's Raft log then contains all earlier changes.
     TestbedRequests.sendExpectingSuccess(leader, request("digest"));
     JsonNode status = cluster.awaitConvergence();
     expected.set("digest", status.path("digest"));

@@ -84,7 +84,8 @@ public final class UpgradeDrill implements AutoCloseable {
     }
     Distribution old = Distribution.in(Path.of(args[0]));
     Distribution next = Distribution.in(Path.of(args[1]));
-    // The test kit uses this distribution to issue the cluster's TLS certificates.
+    // Make the old release the default distribution, which the test kit runs to issue the cluster's
+    // TLS certificates.
     System.setProperty(Distribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
@@ -173,8 +174,8 @@ public final class UpgradeDrill implements AutoCloseable {
       throw new AssertionError(member.name() + " exited with " + exit + member.describe());
     }
     DaemonMember leader = cluster.awaitLeader();
-    // Leave the file set unchanged, because publishing a version would wait 10 s for the stopped
-    // member.
+    // Change all replicated state except the file set while the member is stopped. Publishing a
+    // file set version would wait 10 s for the stopped member.
     changeRecordsAndDataset(leader);
     install(member, release);
     member.start();
@@ -224,9 +225,9 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Restores the snapshot file and the first file set version, both written by the old release. A
-   * restore keeps the records that were used after the snapshot was saved, so no record of a
-   * workload may be missing.
+   * Restores the saved snapshot file and the first file set version, both written by the old
+   * release. Then verifies that no test record is missing, because a restore must keep the records
+   * that were used after the snapshot was saved.
    */
   private void restoreOldState(Path savedTable) {
     cluster

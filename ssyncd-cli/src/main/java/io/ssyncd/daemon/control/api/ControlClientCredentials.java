@@ -80,9 +80,10 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
   }
 
   /**
-   * Checks that the client may add sessions to the cluster, as an import or restore does. An
-   * unauthorized client could otherwise test guesses of secret keys by adding them and watching the
-   * session count.
+   * Checks that the client may add sessions to the cluster, as an import or a snapshot restore
+   * does. Some session keys are secret because they contain passwords. A client that may not see
+   * them could otherwise test a guess by adding it as a session and checking whether the session
+   * count grows.
    *
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */

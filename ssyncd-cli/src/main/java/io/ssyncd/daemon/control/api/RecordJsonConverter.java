@@ -55,8 +55,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the alias that reports show in place of a session key. The alias does not depend on
-   * whether the record stores its Pound service as a label or as a position in pound.cfg.
+   * Returns the alias that reports show in place of a session key. A record can identify its Pound
+   * service by a label or by its position in pound.cfg; both forms give the same alias.
    */
   public String keyAlias(SessionKey key) {
     return KeyName.of(localView.here(key).orElse(key));

@@ -152,8 +152,9 @@ public final class SecretRedactor {
    * @param equal whether the search text equals the session key
    */
   public boolean isVisibleKeyMatch(SessionKey key, boolean equal) {
-    // Set the skipped flag whether or not the secret key matched. Otherwise the flag would confirm
-    // a guessed key to an unauthorized client.
+    // Record that a secret key was skipped even if the key does not equal the search text. The
+    // response reports skipped keys, so recording only matches would confirm a guessed key to an
+    // unauthorized client.
     if ((equal || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;
@@ -172,9 +173,10 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns the function that formats checksums of the replicated state for this client. A checksum
-   * could confirm a guessed secret key, so an unauthorized client gets an opaque alias instead if
-   * secret keys exist. Aliases are stable until the daemon restarts.
+   * Returns the function that formats checksums of the replicated state for this client. If the
+   * state contains secret session keys that the client may not see, the function replaces each
+   * checksum with an opaque alias, because the real checksum could confirm a guessed key. Aliases
+   * are stable until the daemon restarts.
    */
   public UnaryOperator<String> digestFormatter(TableView table) {
     return hasKeysForbiddenToClient(table)

@@ -26,11 +26,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams changes of the replicated state to one {@code watch} client in log order, one item per
- * change: {@code {"index":7,"op":"put|delete|clear|restored",...}}. An item with only the index is
- * sent for a log entry with no matching change, and as a heartbeat every {@link
- * #HEARTBEAT_INTERVAL}. One such item also notes that secret keys were not compared with the
- * client's search term.
+ * Streams changes of the replicated state to one {@code ssyncdctl watch} client in log order. Each
+ * change is one JSON item with the log {@code index} and an {@code op} of put, delete, clear or
+ * restored.
+ *
+ * <p>An item with only the index is sent for a log entry with no matching change, and as a
+ * heartbeat every {@link #HEARTBEAT_INTERVAL}. If the client's search skips secret session keys for
+ * lack of permission, the client is told so once, in an item of this kind.
  *
  * <p>At most {@value #MAX_QUEUED_CHANGES} changes are queued. A client that falls further behind
  * receives an error and is disconnected.
@@ -57,9 +59,9 @@ final class ChangeStream implements TableListener {
    *
    * @param filter selects the changes to send
    * @param redactor hides secret session keys
-   * @param existsUnderOtherKey tests whether a deleted session still exists under another key, as
-   *     when its service is now identified by label instead of by position; such a deletion is not
-   *     reported
+   * @param existsUnderOtherKey tests whether a deleted session was only moved to another key, in
+   *     which case the deletion is not reported. A session moves, for example, when its key starts
+   *     to identify the Pound service by label instead of by position in pound.cfg.
    */
   ChangeStream(
       ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {
@@ -81,7 +83,10 @@ final class ChangeStream implements TableListener {
       return new AppliedEntry(index, null, /* restored= */ true);
     }
 
-    /** Returns how much this entry counts towards the queue limit. */
+    /**
+     * Returns how many changes this log entry counts as towards the queue limit: one for the entry,
+     * plus one for each of its mutations.
+     */
     int weight() {
       return 1 + mutations(entry).size();
     }
@@ -110,8 +115,9 @@ final class ChangeStream implements TableListener {
    */
   void evict() {
     evicted = true;
-    queue.add(
-        AppliedEntry.ofEntry(0, null)); // The empty entry wakes the streaming thread immediately.
+    // Queue a dummy entry to wake the streaming thread, so that it notices the eviction
+    // immediately.
+    queue.add(AppliedEntry.ofEntry(0, null));
   }
 
   /**

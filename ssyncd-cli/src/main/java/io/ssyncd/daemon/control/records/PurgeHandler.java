@@ -77,8 +77,9 @@ public final class PurgeHandler implements ControlHandler {
   }
 
   /**
-   * Returns the local tables from which ssyncd cannot delete the purged records. Proxy farms are
-   * not listed, because their sessions are documented to remain until they expire.
+   * Returns the purged tables and maps whose local entries ssyncd cannot delete, so that the
+   * response can name them. Pound farms are left out, because the manual already says that Pound
+   * keeps purged sessions until they expire.
    */
   private static List<Scope> findScopesWithoutLocalDelete(
       PurgeReport report, ConfiguredRecordKinds kinds) {

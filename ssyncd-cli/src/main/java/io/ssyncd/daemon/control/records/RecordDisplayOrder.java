@@ -39,11 +39,12 @@ final class RecordDisplayOrder {
   }
 
   /**
-   * A record with its sort key.
+   * A record with the values by which it is sorted.
    *
    * @param name the alias of a hidden session key, or null if the key is shown
-   * @param key the key translated to the local proxy's configuration, so that keys sort
-   *     consistently whether they store their service as a label or as a position
+   * @param key the record's key, with its Pound service identified as in the local pound.cfg.
+   *     Replicated keys identify a service either by label or by position, and would otherwise sort
+   *     inconsistently.
    */
   private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
       implements Comparable<SortableRecord> {
@@ -59,9 +60,9 @@ final class RecordDisplayOrder {
   }
 
   /**
-   * Sorts records by farm or table, then by service, then by key. Hidden keys come last and are
-   * sorted by alias, because a client that can insert its own keys could otherwise discover them by
-   * binary search.
+   * Sorts records by farm or table, then by service, then by key. Records with a secret session key
+   * come last and are sorted by the key's alias. If they were sorted by the real key, a client
+   * could discover that key by binary search, by inserting keys of its own and watching the order.
    */
   static List<SessionRecord> sortForDisplay(
       Collection<SessionRecord> records, SecretRedactor redactor) {
@@ -86,8 +87,9 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter json) {
-    // Group by the service as stored in the replicated state first, so that its local name is
-    // looked up once per service instead of once per session.
+    // Group the records in two passes. The first pass uses the service identifier stored in each
+    // record, so that the second pass looks up the service in the local proxy configuration once
+    // per group instead of once per session.
     Map<ServiceKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

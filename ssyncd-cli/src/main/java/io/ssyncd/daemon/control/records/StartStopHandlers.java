@@ -35,8 +35,8 @@ public final class StartStopHandlers {
   private void start(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFeed(request);
-    // Reject control characters, which could act as terminal escapes. Only start checks this, so an
-    // existing farm with such a name can still be stopped.
+    // Reject a farm name with control characters, which could act as terminal escapes. The stop
+    // command omits this check, so that an existing farm with such a name can still be stopped.
     if (feed.name().chars().anyMatch(Character::isISOControl)) {
       throw new IllegalArgumentException(
           "a farm name must not contain control characters: " + UntrustedText.quote(feed.name()));
@@ -57,8 +57,9 @@ public final class StartStopHandlers {
    */
   private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    // Read the replicated state to see what is started, because the local connections to Pound and
-    // the kernel follow it with a delay.
+    // Use the replicated state to tell whether this record kind is already being replicated. The
+    // local connections to Pound and the kernel cannot tell, because they open and close only after
+    // a delay.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterCall.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));

@@ -215,8 +215,8 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   private void beginClientWait() {
-    // Setting the lowest bit ensures that the timestamp is never 0, which means that no wait is in
-    // progress.
+    // Set the lowest bit so that the timestamp is never 0. The value 0 is reserved for "not waiting
+    // for the client".
     waitingSince = System.nanoTime() | 1;
   }
 

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 /** Creates the control socket file, sets its group and permissions, and removes a stale socket. */
 final class ControlSocketFile {
   /**
-   * The mask {@code S_IFMT}, which selects the file type in a file's mode; see inode(7). The next
-   * constant is the socket type {@code S_IFSOCK}.
+   * The mask {@code S_IFMT}, which selects the file type bits of a file's mode; see inode(7). For a
+   * socket, those bits equal {@code S_IFSOCK}.
    */
   private static final int FILE_TYPE = 0170000;
 
@@ -143,9 +143,9 @@ final class ControlSocketFile {
   }
 
   /**
-   * Sets o+x on the socket's directory, if the daemon owns the directory. A directory has only one
-   * group, but its sockets belong to different groups. Each socket's own mode still restricts
-   * access.
+   * Lets all users enter the socket's directory (o+x), if the daemon owns the directory. This is
+   * needed because the control sockets in the directory belong to different Unix groups, while the
+   * directory can have only one group. Each socket's own mode still restricts access.
    */
   private static void makeDirectoryTraversable(Path socket, ControlAccessRole role)
       throws IOException {
@@ -154,7 +154,8 @@ final class ControlSocketFile {
       return;
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
-      // The daemon does not own the directory. A later check warns if the socket is unreachable.
+      // Leave the mode unchanged, because the daemon does not own the directory. The daemon later
+      // logs a warning if the socket's group cannot enter the directory.
       return;
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;

@@ -101,8 +101,8 @@ final class BackendSessionCounter {
   }
 
   /**
-   * Builds one JSON row per backend. Counts are merged if the replicated state refers to the same
-   * backend in several ways, such as by label and by position.
+   * Builds one JSON row per backend. Records can identify the same backend in several ways, such as
+   * by label or by position in pound.cfg; their counts are added up in one row.
    */
   private Counts toDisplayRows(RecordJsonConverter converter) {
     Map<Backend, Long> sessions = new HashMap<>();

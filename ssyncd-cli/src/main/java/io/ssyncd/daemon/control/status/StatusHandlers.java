@@ -49,8 +49,8 @@ public final class StatusHandlers {
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     if (request.path("details").asBoolean()) {
-      // Only the text output of the status command requests member details, so they are not part of
-      // the stable JSON format.
+      // Add member details only on request. They serve the text output of "ssyncdctl status" and
+      // are not part of the stable JSON format.
       StatusPageData.addDetails(document, node.memberDetails());
     }
     extraFields.forEach((field, part) -> document.set(field, part.get()));
@@ -59,8 +59,8 @@ public final class StatusHandlers {
 
   private void handleMode(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
-    // An elected witness only transfers leadership to a balancer, so a witness never reports itself
-    // as master.
+    // A witness (a member that only votes) never reports "master". If a witness wins an election,
+    // it only transfers leadership to a load balancer.
     boolean master =
         status.role().equals("leader")
             && status.members().stream()

@@ -65,8 +65,8 @@ public final class StatusPageData {
           "keepalived");
 
   /**
-   * After counting sessions per backend, the next count waits this many times as long as the count
-   * took. This limits counting to about 1% of one CPU.
+   * Limits the counting of sessions per backend to about 1% of one CPU: the pause before the next
+   * count is the duration of the last count multiplied by this factor.
    */
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 
@@ -225,11 +225,14 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns the current values of the status page's time series.
+   * Returns the current value of each time series in the status page's charts.
    *
-   * <p>Record counts are keyed by a prefix of the path [kind, farm or table, service, backend].
-   * With millions of records, backend counts may be a minute old. Each member's lag in milliseconds
-   * is keyed by ["behind", member name], and is -1 if unknown.
+   * <p>A record count is keyed by the list [record kind, farm or table, service, backend], or by
+   * the first elements of that list for a subtotal. With millions of records, backend counts may be
+   * a minute old.
+   *
+   * <p>A member's replication lag in milliseconds is keyed by ["behind", member name], and is -1 if
+   * unknown.
    */
   public Map<List<String>, Long> chartMetrics() {
     Map<List<String>, Long> all = new HashMap<>();

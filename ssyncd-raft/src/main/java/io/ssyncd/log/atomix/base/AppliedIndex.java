@@ -15,8 +15,10 @@ public final class AppliedIndex {
   private volatile boolean hasWaiters;
 
   /**
-   * @param callbackExecutor runs the waiters' callbacks, so that they cannot delay the state
-   *     machine's thread
+   * Creates a tracker that starts at index 0.
+   *
+   * @param callbackExecutor completes the futures of {@link #whenApplied}, so that their callbacks
+   *     cannot delay the state machine's thread
    */
   public AppliedIndex(Executor callbackExecutor) {
     this.callbackExecutor = callbackExecutor;

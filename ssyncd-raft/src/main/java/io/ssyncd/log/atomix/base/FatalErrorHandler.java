@@ -20,7 +20,9 @@ public final class FatalErrorHandler {
   private final Consumer<String> onHalt;
 
   /**
-   * @param onHalt called once with the reason, on a dedicated thread
+   * Creates the handler for the local member's fatal errors.
+   *
+   * @param onHalt called once, on a dedicated thread, with a description of the first fatal error
    */
   public FatalErrorHandler(Consumer<String> onHalt) {
     this.onHalt = onHalt;

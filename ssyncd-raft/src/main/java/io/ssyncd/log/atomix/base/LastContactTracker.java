@@ -67,9 +67,9 @@ public final class LastContactTracker {
   }
 
   /**
-   * Records the commit index of this member while it is the leader. The first commit index recorded
-   * in a term may stem from an earlier term, so only a later increase counts as a commit in this
-   * term.
+   * Records this member's commit index while it is the leader. A new leader inherits its first
+   * commit index from an earlier term, so only a later increase proves that it has committed an
+   * entry in its own term.
    */
   public void recordOwnCommitAsLeader(long leaderTerm, long index) {
     recordCommit(leaderTerm, index, /* committedInTerm= */ false);

@@ -38,7 +38,10 @@ public final class PeriodicRaftTasks {
     return this;
   }
 
-  /** Runs all tasks once. Only the error that signals a halted member is propagated. */
+  /**
+   * Runs all tasks once. A task's failure is caught and counted, except for {@link
+   * FatalErrorHandler.HaltedError}, which is rethrown because the member has stopped permanently.
+   */
   public void run() {
     for (NamedTask namedTask : tasks) {
       try {

@@ -5,9 +5,10 @@ import io.ssyncd.log.atomix.client.ProposalPipeline;
 /** The Raft server's response to a request from {@link ProposalPipeline}. */
 public sealed interface ProposalResponse {
   /**
-   * The request was committed and applied.
+   * The Raft client request was committed and applied.
    *
-   * @param index the entry's log index, which is also the ID of a newly opened client session
+   * @param index the log index of the request's entry; for a request that opens a client session,
+   *     this is also the session's ID
    * @param result the state machine's result
    */
   record Success(long index, byte[] result) implements ProposalResponse {}
@@ -20,12 +21,18 @@ public sealed interface ProposalResponse {
    * @param mayBeAppended whether the request may nevertheless have been appended to a log
    */
   record Retryable(String reason, boolean mayBeAppended) implements ProposalResponse {
-    /** The request may have been appended to a log despite the failure. */
+    /**
+     * Creates a retryable failure for a request that may nevertheless have been appended to the
+     * Raft log.
+     */
     public static Retryable outcomeUnknown(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ true);
     }
 
-    /** The server rejected the request before appending it. */
+    /**
+     * Creates a retryable failure for a request that the server rejected before appending it to the
+     * Raft log.
+     */
     public static Retryable notAppended(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ false);
     }

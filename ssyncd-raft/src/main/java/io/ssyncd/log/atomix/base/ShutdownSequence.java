@@ -15,6 +15,8 @@ public final class ShutdownSequence {
   private @Nullable Throwable firstFailure;
 
   /**
+   * Starts a shutdown sequence.
+   *
    * @param componentName the name of the component that is shut down, for log messages
    */
   public ShutdownSequence(String componentName) {

@@ -128,8 +128,8 @@ public final class ClientSessionRequests {
       case UNKNOWN_CLIENT, UNKNOWN_SESSION, UNKNOWN_SERVICE, CLOSED_SESSION ->
           new ProposalResponse.ClientSessionExpired(error.toString());
       case PROTOCOL_ERROR, APPLICATION_ERROR -> new ProposalResponse.Failure(error.toString());
-      // Atomix also reports NO_LEADER when the leader received the request but did not respond, so
-      // the request may have been appended.
+      // Treat all remaining errors as having an unknown outcome. They include NO_LEADER, which
+      // Atomix also reports when the leader received the request but did not respond.
       default -> ProposalResponse.Retryable.outcomeUnknown(error.toString());
     };
   }

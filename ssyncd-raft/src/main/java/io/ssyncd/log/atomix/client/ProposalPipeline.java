@@ -310,8 +310,8 @@ public final class ProposalPipeline {
     clientSessionId = 0;
     PendingOperation operation = current;
     if (operation != null && operation.mayBeAppended) {
-      // An earlier attempt may have been applied before the client session expired. A retry in a
-      // new session could apply the command twice.
+      // Fail the command instead of retrying it. An earlier attempt may have been applied before
+      // the client session expired, so a retry in a new session could apply the command twice.
       current = null;
       fail(operation, "the Raft client session was closed (" + expired.reason() + ")");
     }

@@ -16,6 +16,8 @@ final class ProposalQueue {
   private @Nullable String closeReason;
 
   /**
+   * Creates an empty queue.
+   *
    * @param capacity the maximum number of queued operations
    */
   ProposalQueue(int capacity) {
@@ -59,7 +61,8 @@ final class ProposalQueue {
         each.remove();
         expired.add(operation);
       } else if (!operation.urgent) {
-        // The remaining operations were queued later, so their deadlines have not passed either.
+        // Stop at the first non-urgent operation that is not overdue. The operations behind it were
+        // queued later, so their deadlines have not passed either.
         break;
       }
     }

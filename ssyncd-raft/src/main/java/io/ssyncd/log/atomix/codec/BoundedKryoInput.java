@@ -107,11 +107,12 @@ final class BoundedKryoInput extends Input {
 
   @Override
   public String readString() {
-    // In Kryo's string encoding, the top bit marks a length prefix, and the next bit marks a length
-    // that needs more than the remaining six bits.
+    // Check only strings with a multi-byte length. In the first byte of a Kryo string, bit 0x80
+    // means that a length is present, and bit 0x40 that the length continues in further bytes.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      // Kryo encodes a string's length as the character count plus one, hence the subtraction.
+      // The first byte held the low six bits of the length, so the remaining bits are shifted by 6.
+      // Kryo stores the character count plus one, so 1 is subtracted.
       deductFromLengthBudget(((long) readVarInt(true) << 6) - 1);
       position = start;
     }

@@ -16,6 +16,8 @@ public final class FieldReader {
   private final ByteBuffer buffer;
 
   /**
+   * Creates a reader for one encoded message.
+   *
    * @param messageName the name of the message for error texts, such as {@code the member list}
    * @param maxBytes the maximum valid message size in bytes
    */

@@ -21,6 +21,8 @@ public final class LogCheck {
   private final int maxEntryBytes;
 
   /**
+   * Creates the startup check for the Raft log in a directory.
+   *
    * @param prefix the prefix of the segment file names, which have the form {@code
    *     prefix-NUMBER.log}
    * @param maxEntryBytes the maximum entry size, including Atomix's overhead
@@ -69,8 +71,9 @@ public final class LogCheck {
             scan.damage());
         deleteAndSyncDirectory(scan.segmentsAfterDamage());
       }
-      // Delete the segments left by an interrupted compaction. Atomix would otherwise treat the
-      // valid segments after the gap as corrupt.
+      // An interrupted compaction can leave old segments that are separated from the rest of the
+      // log by a gap. Delete them, because Atomix would treat the valid segments after the gap as
+      // corrupt.
       deleteAndSyncDirectory(scan.obsoleteSegments());
       return scan.lastIndex();
     } catch (IOException e) {

@@ -122,8 +122,9 @@ record SegmentFile(
         index++;
       }
     } catch (EOFException e) {
-      // The segment is either full or truncated. The startup check detects lost entries by
-      // comparing with the acknowledged index.
+      // The file ended without an end marker, so the segment is either full or truncated. This is
+      // not an error here, because LogCheck detects lost entries by comparing the last index with
+      // the acknowledged one.
       return new SegmentFile(path, first, index, offset, null);
     }
   }

@@ -77,8 +77,8 @@ public final class SegmentPreallocator implements AutoCloseable {
 
   /**
    * Returns the end offset of the last block with non-zero bytes, or {@code from} if the rest of
-   * the file is zero. The scan runs backwards to avoid kernel read-ahead, whose large cache units
-   * would slow down every later sync, see {@link #PAGE_BYTES}.
+   * the file is zero. The file is read backwards to avoid kernel read-ahead. Read-ahead caches the
+   * file in large units, and every later sync would have to write back an entire unit.
    */
   private long findEndOfStaleData(Path file, long from) throws IOException {
     ByteBuffer read = ByteBuffer.allocateDirect(READ_BYTES);
@@ -100,16 +100,17 @@ public final class SegmentPreallocator implements AutoCloseable {
 
   private void openSegment(long newSegmentNumber, Path file, long endsAt) throws IOException {
     close();
-    OwnFiles.closeOne(
-        file); // Restrict the segment file to its owner, because Atomix creates it world-readable.
+    // OwnFiles.closeOne removes the group and other permissions, because Atomix creates segment
+    // files world-readable.
+    OwnFiles.closeOne(file);
     segmentNumber = newSegmentNumber;
     FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
     channel = opened;
     segmentBytes = opened.size();
     position = endsAt;
     zeroedTo = endsAt;
-    // Sync the directory now. This segment may reuse the name of one that was deleted since the
-    // last sync, so the next log sync would not recognise it as new.
+    // Make the segment's directory entry durable now. The next log sync does so only for new file
+    // names, and this segment may reuse the name of one that was deleted since the last sync.
     SegmentFiles.syncDirectory(directory);
   }
 

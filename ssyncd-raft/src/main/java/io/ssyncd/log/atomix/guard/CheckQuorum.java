@@ -22,8 +22,8 @@ public final class CheckQuorum {
   private static final Logger log = LoggerFactory.getLogger(CheckQuorum.class);
 
   /**
-   * The number of request timeouts without a quorum after which the leader steps down. Atomix uses
-   * the same number.
+   * The leader steps down after it has had no response from a quorum for this many times the
+   * request timeout. Atomix's own check also allows three failed requests.
    */
   private static final int REQUEST_TIMEOUTS = 3;
 
@@ -33,7 +33,11 @@ public final class CheckQuorum {
   private final ContactTimer contactTimer;
 
   /**
-   * @param majorityResponds whether a majority responded within the last election timeout
+   * Creates the periodic quorum check.
+   *
+   * @param majorityResponds whether a majority of the voters responded within the last election
+   *     timeout
+   * @param now the current {@link System#nanoTime}
    */
   public CheckQuorum(RaftContext context, BooleanSupplier majorityResponds, long now) {
     this.context = context;

@@ -18,13 +18,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends a new commit index to the followers immediately. Atomix sends it only with the next entries
- * or heartbeat. In an idle cluster, followers and their proposals would therefore lag by half a
- * heartbeat interval.
+ * or heartbeat, so in an idle cluster a follower would learn of a commit half a heartbeat interval
+ * late on average.
  *
- * <p>An Atomix heartbeat would delay later entries, so this class sends its own empty append, whose
- * previous entry is the committed one. A follower that lacks that entry rejects the append and
- * changes nothing. The response never affects the leader's match indexes. At most one such append
- * per member is in flight, and a failed one is left to the heartbeats.
+ * <p>Triggering an Atomix heartbeat would delay later entries. This class therefore sends its own
+ * empty AppendEntries request, with prevLogIndex set to the commit index. A follower that lacks
+ * that entry rejects the request and changes nothing. The response never affects the leader's match
+ * indexes.
+ *
+ * <p>At most one such request per member is in flight. A failed request is not retried, because the
+ * next heartbeat carries the commit index.
  */
 public final class CommitIndexNotifier {
   private static final Logger log = LoggerFactory.getLogger(CommitIndexNotifier.class);
@@ -39,7 +42,9 @@ public final class CommitIndexNotifier {
   private volatile long latestCommitIndex;
 
   /**
-   * @param send sends an append request whose response is hidden from Atomix
+   * Creates the notifier.
+   *
+   * @param send sends an AppendEntries request to a member without passing the response to Atomix
    */
   public CommitIndexNotifier(
       RaftContext context,

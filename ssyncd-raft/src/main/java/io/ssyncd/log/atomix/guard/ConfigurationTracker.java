@@ -76,8 +76,9 @@ public final class ConfigurationTracker {
   }
 
   /**
-   * Rolls back to the current leader's configuration if that is older than the local one, because
-   * the leader's log lacks the newer change. Atomix would ignore the older configuration.
+   * Replaces the local Raft configuration with the one that the current leader sent, if the
+   * leader's is older. That happens when the leader's log lacks a membership change that this
+   * member has appended. Atomix would ignore the older configuration.
    */
   void rollBackTo(ConfigureRequest request) {
     Configuration current = context.getCluster().getConfiguration();
@@ -133,9 +134,9 @@ public final class ConfigurationTracker {
   }
 
   /**
-   * Makes the leader resend its snapshot if the follower's log ends before a snapshot that was
-   * already sent. Such a follower has lost its data directory, and Atomix would not resend the
-   * snapshot.
+   * Makes the leader send its snapshot to a follower again if the follower's last log index is
+   * below that of the snapshot it already received. Such a follower has lost its data directory,
+   * which Atomix does not detect.
    */
   void resendSnapshotIfLost(MemberId member, long lastIndex) {
     RaftMemberContext state = context.getCluster().getMemberState(member);

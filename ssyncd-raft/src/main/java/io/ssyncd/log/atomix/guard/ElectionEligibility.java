@@ -39,6 +39,8 @@ public final class ElectionEligibility {
   private final LeaderStickiness stickiness;
 
   /**
+   * Creates the voting and candidacy checks for a Raft server.
+   *
    * @param isRemoved whether this member has been removed from the member list
    * @param commitNotifier sends new commit indexes to the followers
    */
@@ -116,8 +118,8 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Returns a rejection for a pre-vote if the leader was recently in contact, see {@link
-   * LeaderStickiness#preVoteRejection}.
+   * Completes with a response that rejects a pre-vote if this member recently heard from its
+   * leader, or with an empty result if Atomix should decide on the pre-vote.
    */
   CompletableFuture<Optional<PollResponse>> preVoteRejection() {
     return callOnRaftThread(stickiness::preVoteRejection);

@@ -54,8 +54,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class GuardedProtocol extends ForwardingServerProtocol {
   /**
-   * The error message for a remote Atomix membership request. Only {@link Reconfiguration} may
-   * change the Raft configuration.
+   * The error message with which Atomix's own membership change requests from other hosts are
+   * rejected. Only ssyncd's {@link Reconfiguration} may change the Raft configuration.
    */
   private static final String MEMBERSHIP_CHANGE_REFUSAL =
       "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
@@ -204,8 +204,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   private <Q, A> Function<Q, CompletableFuture<A>> rejectUntilJoined(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
-      // The eligibility is null during startup, because the port accepts requests before the Raft
-      // log is open.
+      // The field is still null early in startup, because the port accepts requests before the Raft
+      // log is open. Such requests are rejected too.
       ElectionEligibility currentEligibility = eligibility;
       return currentEligibility != null && currentEligibility.hasJoined()
           ? handler.apply(request)

@@ -30,8 +30,8 @@ public final class LeakedReaderCloser {
         previousReader.close();
       }
     }
-    // Leave the readers of removed members open, because a pending response may still use them.
-    // Removals are rare, so the leak is small.
+    // Forget the log readers of removed members without closing them, because a pending response
+    // may still use them. Member removals are rare, so the leak is small.
     inUse.keySet().retainAll(members);
   }
 }

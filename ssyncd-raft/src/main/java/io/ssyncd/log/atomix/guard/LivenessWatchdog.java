@@ -39,7 +39,9 @@ public final class LivenessWatchdog {
   private final ContactTimer contactTimer;
 
   /**
-   * @param mayStand whether this member may stand for election at all
+   * Creates the watchdog for a Raft server.
+   *
+   * @param mayStand whether this member may currently stand for election
    */
   public LivenessWatchdog(
       RaftContext context,

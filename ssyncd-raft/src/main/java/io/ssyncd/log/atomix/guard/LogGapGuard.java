@@ -24,7 +24,8 @@ final class LogGapGuard {
 
   /** Returns whether this member lacks entries that precede the entries in the append request. */
   boolean hasGapBefore(AppendRequest request) {
-    // A previous term of 0 means that the leader's log starts right after the previous index.
+    // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends that
+    // combination when its compacted log starts right after prevLogIndex.
     if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
       return false;
     }

@@ -21,7 +21,8 @@ final class LogPrefixGuard {
 
   /** Returns how many of the request's entries precede the first index of this member's log. */
   int countEntriesBeforeLogStart(AppendRequest request) {
-    // A previous term of 0 means that the leader's log starts right after the previous index.
+    // Only requests with a prevLogTerm of 0 are affected. The leader sends that value when the
+    // request starts at the first entry of its log.
     if (request.prevLogTerm() != 0 || request.entries().isEmpty()) {
       return 0;
     }

@@ -24,6 +24,8 @@ final class PreVote {
   private int granted;
 
   /**
+   * Prepares one round of pre-votes in the current term.
+   *
    * @param onMajority runs at most once, when a majority would vote for this member
    */
   PreVote(RaftContext context, Runnable onMajority) {
@@ -48,7 +50,7 @@ final class PreVote {
               .poll(voter.getMember().memberId(), request)
               .whenCompleteAsync(this::onResponse, context.getThreadContext());
     }
-    countGrantedVote(); // This member grants its own pre-vote, which counts towards the majority.
+    countGrantedVote(); // Count this member's own pre-vote towards the majority.
   }
 
   private void onResponse(@Nullable PollResponse response, @Nullable Throwable error) {

@@ -191,10 +191,10 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!handshakeResponse.isAccepted()) {
-      // Trust the reason for a rejection only if the peer is authenticated. A forged claim that
-      // this cluster no longer exists would make ssyncd advise the operator to empty the data
-      // directory. A real member authenticates before it rejects, unless the keys differ or the
-      // address is not allowed.
+      // With a shared key, trust the peer's reason for rejecting this member only if the peer has
+      // proved that it has the key. Otherwise an attacker could claim that this cluster no longer
+      // exists, and ssyncd would advise the operator to empty the data directory. A real member
+      // rejects without that proof only if the keys differ or this host's address is not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isNotAMember()

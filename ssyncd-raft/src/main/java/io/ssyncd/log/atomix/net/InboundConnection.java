@@ -105,8 +105,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                   if (refused) {
                     Channels.close(context);
                   } else if (tls != null && certifiedName == null) {
-                    // Report the timeout as the TLS failure, so that the failure caused by closing
-                    // the channel is not logged as well.
+                    // The TLS handshake timed out. Report it as a TLS failure now, so that the
+                    // second TLS failure, which closing the channel causes, is not logged too.
                     closeAfterTlsFailure(
                         context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
                   } else if (peerName == null) {
@@ -177,8 +177,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && hello.isJoinRequest()) {
-      // Setting this flag makes the handshake timer close this join connection without logging a
-      // warning.
+      // The join request is not actually refused. Setting "refused" only makes the handshake timer
+      // close this connection later without logging a warning.
       refused = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
@@ -240,8 +240,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
           ? HandshakeResponse.refused(reason)
           : HandshakeResponse.clusterDissolved(reason);
     }
-    // Unless join requests are enabled, the transport has already checked the address when it
-    // accepted the connection.
+    // Check the peer's address here only if join requests are enabled. Otherwise the transport has
+    // already checked the address when it accepted the connection.
     HandshakeResponse addressRejection =
         joinService.get() == null ? null : allowlist.rejectionFor(channel);
     if (addressRejection != null) {

@@ -67,8 +67,9 @@ final class InboundConnectionLimiter {
           stage.stream()
               .filter(one -> highestCount.equals(byAddress.get(remoteAddressText(one))))
               .toList();
-      // A real member sends data immediately, so evict the oldest silent connection. Handshake
-      // times vary by host, so evict a random connection at that stage.
+      // Among connections that have sent nothing, evict the oldest, because a real member sends
+      // data immediately. Among connections in the handshake, evict a random one, because a real
+      // member may have a slow handshake.
       int victimIndex =
           stage == silent ? 0 : ThreadLocalRandom.current().nextInt(oldestFirst.size());
       evicted = oldestFirst.get(victimIndex);

@@ -244,7 +244,8 @@ final class OutboundConnection {
     synchronized (lock) {
       connecting = false;
       if (ready && !closed && channel != null && channel.isActive()) {
-        // Only the attempt to replace the connection failed. The existing connection still works.
+        // A working connection is still open, and only the attempt to open its replacement failed.
+        // The pending requests can therefore still complete.
         return;
       }
       ready = false;

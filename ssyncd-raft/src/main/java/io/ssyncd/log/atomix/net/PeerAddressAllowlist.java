@@ -118,7 +118,8 @@ final class PeerAddressAllowlist {
     /** Resolves only IP address literals, which needs no DNS lookup and never blocks. */
     NUMERIC_ONLY,
     /**
-     * Resolves host names too. This may block on DNS, so only the resolver thread uses this mode.
+     * Resolves both IP address literals and host names. This may block on DNS, so only the resolver
+     * thread uses this mode.
      */
     ALL
   }

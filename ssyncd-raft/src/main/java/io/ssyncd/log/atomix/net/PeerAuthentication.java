@@ -12,6 +12,9 @@ import org.jspecify.annotations.Nullable;
 record PeerAuthentication(@Nullable Tls tls, @Nullable SharedKey key) {
   static final PeerAuthentication NONE = new PeerAuthentication(null, null);
 
-  /** The names of the shared key's setting and flag, for error messages. */
+  /**
+   * The configuration setting and command-line option that specify the shared key file, as shown in
+   * error messages.
+   */
   static final String KEY_FILE_SETTING = "cluster.key-file (--key-file in pair mode)";
 }

@@ -19,6 +19,8 @@ final class RejectedPeerLog {
   private final MinuteRation rateLimiter = new MinuteRation(MAX_WARNINGS_PER_MINUTE);
 
   /**
+   * Creates the rate-limited log of failed connections.
+   *
    * @param self the local member's name, for log messages
    */
   RejectedPeerLog(String self) {

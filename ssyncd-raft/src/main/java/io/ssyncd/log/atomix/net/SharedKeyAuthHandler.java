@@ -19,7 +19,9 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
   private KeyExchange.@Nullable ServerSide exchange;
 
   /**
-   * @param refuse sends a rejection and closes the connection
+   * Creates the authentication handler for one incoming connection.
+   *
+   * @param refuse sends a handshake rejection and closes the connection
    */
   SharedKeyAuthHandler(
       SharedKey key,

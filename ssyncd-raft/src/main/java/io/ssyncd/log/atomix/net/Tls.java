@@ -95,8 +95,8 @@ public final class Tls {
           applyCommonSettings(
                   SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
               .endpointIdentificationAlgorithm(
-                  // Disable Netty 4.2's host name verification, because certificates name members
-                  // and not hosts.
+                  // A null algorithm disables Netty 4.2's host name verification, because the
+                  // certificates name members and not hosts.
                   null)
               .build(),
           generation);
@@ -174,8 +174,8 @@ public final class Tls {
           self,
           active.credentials.validUntil());
     } catch (CredentialsException e) {
-      // The certificate and key are replaced one after the other, so report a failure only if the
-      // same files fail twice.
+      // A renewal replaces the certificate file and the key file one after the other, so they may
+      // briefly not match. Report a failure only if loading the same file contents fails twice.
       if (!currentFingerprint.equals(failedFingerprint)) {
         failedFingerprint = currentFingerprint;
         return;

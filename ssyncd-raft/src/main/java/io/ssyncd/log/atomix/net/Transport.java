@@ -343,8 +343,8 @@ public final class Transport {
         loops.scheduleWithFixedDelay(
             () -> {
               if (!certificateCheckPending.compareAndSet(false, true)) {
-                // The previous check is still pending, probably behind a slow DNS lookup, so do not
-                // queue another.
+                // The previous certificate check has not finished, probably because its thread is
+                // busy with a slow DNS lookup. Do not queue another check.
                 return;
               }
               try {

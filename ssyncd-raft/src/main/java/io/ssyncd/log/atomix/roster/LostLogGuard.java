@@ -61,8 +61,8 @@ public final class LostLogGuard {
   }
 
   /**
-   * Returns whether this member may vote for the candidate. While a catch-up target is stored, one
-   * of the two logs must have reached it.
+   * Returns whether this member may vote for the candidate. After this member has lost its log,
+   * either its own log or the candidate's log must have reached the stored catch-up target.
    */
   public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
     LastEntry target = catchUpTarget;

@@ -38,8 +38,9 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
   }
 
   /**
-   * Returns whether a client session request names the only valid service and configuration. Every
-   * member would deserialise any other configuration without length checks.
+   * Returns whether a request to open an Atomix client session names ssyncd's service and has the
+   * expected empty configuration. Other configurations are unsafe, because every member would
+   * deserialise them without length checks.
    */
   public static boolean isValidSessionRequest(OpenSessionRequest request) {
     return NAME.equals(request.serviceName()) && Arrays.equals(CONFIG, request.serviceConfig());

@@ -87,7 +87,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
       appended = delegate.append(entry);
     } catch (StorageException.TooLarge e) {
       counters.tooLarge.increment();
-      throw e; // An oversized entry fails only its own proposal, so the member does not halt.
+      throw e; // Rethrow without halting, because an oversized entry fails only its own proposal.
     } catch (StorageException | InternalError e) {
       // The disk is probably full; the JVM reports SIGBUS in a mapped file as an InternalError.
       // Halt, because Atomix would remain the leader without responding to any request.
@@ -108,8 +108,8 @@ public final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
-        // Atomix checks this too, but only after the stored acknowledged index would have been
-        // lowered.
+        // Refuse to truncate committed entries now. Atomix refuses too, but by then this method
+        // would already have lowered the acknowledged index that is stored on disk.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -122,10 +122,12 @@ public final class GuardedLogWriter extends RaftLogWriter {
   }
 
   /**
-   * Discards the local log and restarts it at the given index, unless all entries before that index
-   * are present and committed. Atomix calls this when the leader sends entries from the start of
-   * its own log. The shared log reader is reset too, because its segment may have been closed, see
-   * {@link ReaderSafeCompaction}. Atomix itself moves the state machine's reader.
+   * Discards the local log and restarts it at the given index. Does nothing if all entries before
+   * that index are present and committed. Atomix calls this on a follower when the leader sends
+   * entries from the start of the leader's log.
+   *
+   * <p>The log reader that Atomix's Raft roles share is reset too, because its segment may have
+   * been closed (see {@link ReaderSafeCompaction}). Atomix itself moves the state machine's reader.
    */
   @Override
   public void reset(long index) {

@@ -26,8 +26,8 @@ public final class IndexedRaftLog extends RaftLog {
   }
 
   private IndexedRaftLog(RaftLog log, SegmentedJournal<RaftLogEntry> journal) {
-    // The flushOnCommit argument is irrelevant, because only the inherited writer uses it and this
-    // class never uses that writer.
+    // The second argument (flushOnCommit) has no effect. Only the superclass's log writer reads it,
+    // and this class uses the wrapped log's writer instead.
     super(journal, false);
     this.log = log;
     this.journal = journal;

@@ -8,12 +8,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs each new leader, and warns once for each leader that is lost.
+ * Logs each new leader, and warns once for each leader that is lost. A planned leadership transfer
+ * causes no warning. Thread-safe.
  *
- * <p>A vote request does not show whether it belongs to a leadership transfer. But an unplanned
- * election needs a pre-vote, which succeeds only after contact with the leader is lost (see {@link
- * LeaderStickiness}). A leader that was still in contact when it was replaced has therefore
- * transferred leadership. Thread-safe.
+ * <p>A leader change counts as planned if this member was still in contact with the previous
+ * leader. Vote requests do not show whether a change is planned, but an unplanned election needs a
+ * pre-vote, which succeeds only after contact with the leader is lost (see {@link
+ * LeaderStickiness}).
  */
 public final class LeaderChangeLogger {
   private static final Logger log = LoggerFactory.getLogger(LeaderChangeLogger.class);

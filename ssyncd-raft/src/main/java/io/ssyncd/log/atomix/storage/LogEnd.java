@@ -11,6 +11,8 @@ public final class LogEnd {
   private volatile Position position;
 
   /**
+   * The position at which the Raft log ends.
+   *
    * @param term the term of the last log entry, or a later term
    * @param index the index of the last log entry
    */

@@ -135,9 +135,9 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Atomix skips its own snapshots under high load, which ServerContext always reports. With
-        // the following settings, Atomix therefore takes a snapshot only when the disk is almost
-        // full.
+        // Suppress Atomix's automatic snapshots unless the disk is almost full. With dynamic
+        // compaction, Atomix skips snapshots under high load, and ssyncd's ServerContext always
+        // reports high load.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

@@ -31,8 +31,8 @@ public final class LogSyncer {
     void sync() throws IOException;
 
     /**
-     * Called between syncs before the log is truncated or reset, after which any segment may have
-     * changed.
+     * Announces that the log is about to be truncated or reset, so the next sync must assume that
+     * any segment has changed. Never called during a sync.
      */
     default void beforeTruncation() {}
   }

@@ -60,8 +60,8 @@ public final class SegmentDisk implements LogSyncer.Disk {
   }
 
   /**
-   * Returns whether the log segment with this number exists. Segments are numbered consecutively,
-   * so two calls can identify the newest segment, ten times faster than a directory listing.
+   * Returns whether the log segment with this number exists. Segment N is the newest if N exists
+   * and N + 1 does not, and that test is ten times faster than listing the directory.
    */
   private boolean segmentExists(long number) {
     return Files.exists(SegmentFiles.file(directory, prefix, number));
@@ -90,8 +90,8 @@ public final class SegmentDisk implements LogSyncer.Disk {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(false);
       } catch (NoSuchFileException e) {
-        // A missing segment is not an error: compaction deleted it concurrently, and a snapshot
-        // covers its entries.
+        // Rethrow only if the segment file still exists. Otherwise compaction has just deleted the
+        // segment, and a snapshot covers its entries.
         if (Files.exists(file)) {
           throw e;
         }

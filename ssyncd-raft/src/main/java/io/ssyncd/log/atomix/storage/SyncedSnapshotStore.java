@@ -72,8 +72,9 @@ public final class SyncedSnapshotStore extends SnapshotStore {
   }
 
   /**
-   * Makes a snapshot current unless it is outdated. The superclass constructor also calls this for
-   * each existing snapshot.
+   * Makes the given snapshot the current one and deletes the previous one. If the current snapshot
+   * is at least as new, deletes the given snapshot instead. The superclass constructor also calls
+   * this for each snapshot on disk.
    */
   @Override
   protected synchronized void completeSnapshot(Snapshot snapshot) {
