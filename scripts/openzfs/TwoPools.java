@@ -113,8 +113,8 @@ class TwoPools {
           }
 
           @Override
-          public void send(StreamRequest request, OutputStream into) throws IOException {
-            offer.send(request, breaking(into, mostBytes));
+          public void buildSendArguments(StreamRequest request, OutputStream into) throws IOException {
+            offer.buildSendArguments(request, breaking(into, mostBytes));
           }
         },
         1);

@@ -16,7 +16,7 @@ final class BenchmarkResults {
 
   void add(String name, double value) {
     values.computeIfAbsent(name, unused -> new ArrayList<>()).add(value);
-    System.err.println("bench:   " + name + " " + rounded(value));
+    System.err.println("bench:   " + name + " " + roundForReport(value));
   }
 
   /** Returns the median of the named measurement, or NaN if it has no values. */
@@ -35,13 +35,13 @@ final class BenchmarkResults {
    * Writes the median of each measurement to the JSON object, and the individual values to the
    * object's {@code rounds} field.
    */
-  void write(ObjectNode to) {
-    values.keySet().forEach(name -> to.put(name, rounded(median(name))));
+  void writeMediansAndRounds(ObjectNode to) {
+    values.keySet().forEach(name -> to.put(name, roundForReport(median(name))));
     ObjectNode rounds = to.putObject("rounds");
     values.forEach(
         (name, all) -> {
           ArrayNode each = rounds.putArray(name);
-          all.forEach(value -> each.add(rounded(value)));
+          all.forEach(value -> each.add(roundForReport(value)));
         });
   }
 
@@ -56,7 +56,7 @@ final class BenchmarkResults {
     }
   }
 
-  static double rounded(double value) {
+  static double roundForReport(double value) {
     return value >= 1000 ? Math.round(value) : Math.round(value * 1000) / 1000.0;
   }
 }

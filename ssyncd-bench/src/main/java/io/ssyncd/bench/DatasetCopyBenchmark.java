@@ -55,16 +55,16 @@ final class DatasetCopyBenchmark {
       System.err.println("bench: data, round " + i + " of " + count);
       for (CopyMethod method : CopyMethod.values()) {
         Path round = Files.createDirectory(directory.resolve("data"));
-        try (DataHost one = DataHost.btrfs(round.resolve("1"), DISK_BYTES);
-            DataHost two = DataHost.btrfs(round.resolve("2"), DISK_BYTES);
-            DataHost three = DataHost.btrfs(round.resolve("3"), DISK_BYTES);
+        try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), DISK_BYTES);
+            DataHost two = DataHost.createWithBtrfs(round.resolve("2"), DISK_BYTES);
+            DataHost three = DataHost.createWithBtrfs(round.resolve("3"), DISK_BYTES);
             DaemonCluster cluster = createCluster(round, List.of(one, two, three), method)) {
-          measure(cluster, List.of(one, two, three), method);
+          measureCopyTimeAndLatency(cluster, List.of(one, two, three), method);
         }
         SystemBench.deleteRecursively(round);
       }
     }
-    rounds.write(out);
+    rounds.writeMediansAndRounds(out);
     rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
   }
 
@@ -73,14 +73,14 @@ final class DatasetCopyBenchmark {
     // fsync show as latency instead of causing an election.
     ClusterSpec spec =
         SystemBench.threeMemberSpec(round)
-            .tls()
-            .slowPounds()
+            .enableTls()
+            .simulateRealPoundWriteCost()
             .electionTimeout(Duration.ofSeconds(5));
     if (method == CopyMethod.UNLIMITED) {
       spec.addConfigLine("data.limit = off");
     }
     List<Host> hosts = new ArrayList<>();
-    for (Host host : Host.onLoopback(disks.size())) {
+    for (Host host : Host.createLoopbackHosts(disks.size())) {
       DataHost disk = disks.get(hosts.size());
       spec.addMemberConfigLine(
           MEMBERS.get(hosts.size()),
@@ -91,8 +91,8 @@ final class DatasetCopyBenchmark {
     return spec.onHosts(hosts).build();
   }
 
-  private void measure(DaemonCluster cluster, List<DataHost> disks, CopyMethod method)
-      throws IOException {
+  private void measureCopyTimeAndLatency(
+      DaemonCluster cluster, List<DataHost> disks, CopyMethod method) throws IOException {
     runShell(
         disks.get(0),
         "btrfs subvolume create live; head -c 1GB /dev/urandom | split -b 1MB - live/; sync -f .");
@@ -105,7 +105,7 @@ final class DatasetCopyBenchmark {
 
     long start = System.nanoTime();
     CompletableFuture<Double> copied =
-        runInBackground(() -> copy(cluster.members(), leader, disks, method))
+        runInBackground(() -> copyDatasetToFollowers(cluster.members(), leader, disks, method))
             .thenApply(unused -> LatencyBenchmark.secondsSince(start));
     // Measure latency one second at a time, because samples taken after the copy has finished would
     // improve the percentiles.
@@ -123,7 +123,7 @@ final class DatasetCopyBenchmark {
     rounds.add(name + "P99Ms", latency.percentileMs(99));
   }
 
-  private static void copy(
+  private static void copyDatasetToFollowers(
       List<DaemonMember> members, DaemonMember leader, List<DataHost> disks, CopyMethod method) {
     int leaderIndex = members.indexOf(leader);
     DataHost from = disks.get(leaderIndex);
@@ -134,12 +134,16 @@ final class DatasetCopyBenchmark {
     }
     IntStream.range(0, members.size())
         .filter(i -> i != leaderIndex)
-        .mapToObj(i -> runInBackground(() -> receive(from, members.get(i), disks.get(i), method)))
+        .mapToObj(
+            i ->
+                runInBackground(
+                    () -> copyDatasetToFollower(from, members.get(i), disks.get(i), method)))
         .toList()
         .forEach(CompletableFuture::join);
   }
 
-  private static void receive(DataHost from, DaemonMember member, DataHost to, CopyMethod method) {
+  private static void copyDatasetToFollower(
+      DataHost from, DaemonMember member, DataHost to, CopyMethod method) {
     if (method == CopyMethod.PIPE) {
       runShell(
           to,

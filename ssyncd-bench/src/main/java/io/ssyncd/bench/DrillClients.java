@@ -38,13 +38,13 @@ final class DrillClients {
    *     tracks sessions by IP address
    */
   record Client(FarmChange change, Farm.Service service, String key) {
-    private int port() {
+    private int listenerPort() {
       return change.before().listeners().get(0).port();
     }
 
     private String requestBackendName(String balancer) throws IOException {
       byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
-      InetSocketAddress at = new InetSocketAddress(balancer, port());
+      InetSocketAddress at = new InetSocketAddress(balancer, listenerPort());
       String response = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
       boolean served = response.startsWith("HTTP/1.0 200") || response.startsWith("HTTP/1.1 200");
       return served
@@ -67,7 +67,7 @@ final class DrillClients {
       services.addAll(change.before().globals());
       for (Farm.Service service : services) {
         for (int i = 0; i < CLIENTS_PER_SERVICE; i++) {
-          reached.put(new Client(change, service, key(service.type(), i)), "");
+          reached.put(new Client(change, service, sessionKeyForClient(service.type(), i)), "");
         }
       }
     }
@@ -76,11 +76,11 @@ final class DrillClients {
   /** Returns the source IP addresses of the clients. */
   static List<String> addresses() {
     return IntStream.range(0, CLIENTS_PER_SERVICE)
-        .mapToObj(i -> key(SimulatorSessionType.IP, i))
+        .mapToObj(i -> sessionKeyForClient(SimulatorSessionType.IP, i))
         .toList();
   }
 
-  private static String key(SimulatorSessionType type, int number) {
+  private static String sessionKeyForClient(SimulatorSessionType type, int number) {
     return PoundTraffic.sessionKey(
         type, "client" + number, BalancerNetwork.PREFIX + (FIRST_HOST + number));
   }

@@ -63,7 +63,7 @@ final class DrillPound implements AutoCloseable {
         new ProcessBuilder(
                 member
                     .host()
-                    .command(
+                    .buildCommandLine(
                         binary.toString(),
                         "-s",
                         "-f",

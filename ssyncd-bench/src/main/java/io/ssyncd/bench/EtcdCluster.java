@@ -27,7 +27,7 @@ final class EtcdCluster implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private final List<MeasuredProcess> processes = new ArrayList<>();
-  private final List<Host> hosts = Host.onLoopback(3);
+  private final List<Host> hosts = Host.createLoopbackHosts(3);
   private final Host leader;
 
   /** Starts the etcd members and waits until one is the leader. */

@@ -47,7 +47,7 @@ final class FailoverBenchmark {
       ObjectNode each = out.withArray("sizes").addObject();
       each.put("sessions", size);
       each.put("atAnotherBackend", moved);
-      results.write(each);
+      results.writeMediansAndRounds(each);
       totalMoved += moved;
     }
     return totalMoved == 0;

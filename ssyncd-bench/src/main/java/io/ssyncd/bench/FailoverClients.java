@@ -66,7 +66,7 @@ final class FailoverClients implements AutoCloseable {
     // Start the scheduler from inside the clients' network namespace, because a thread inherits the
     // namespace of its creator.
     ScheduledFuture<?> unused =
-        from.call(
+        from.callInNamespace(
             () ->
                 scheduler.scheduleAtFixedRate(
                     this::submitRandomRequest, 0, REQUEST_INTERVAL_MS, TimeUnit.MILLISECONDS));
@@ -84,7 +84,8 @@ final class FailoverClients implements AutoCloseable {
           PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
-        String expectedBackend = FarmChange.backendName(FailoverCluster.backend(service, client));
+        String expectedBackend =
+            FarmChange.backendName(FailoverCluster.assignedBackend(service, client));
         receivedResponses.add(
             new Response(Instant.now(), response.endsWith("\r\n\r\n" + expectedBackend)));
       } else {

@@ -60,7 +60,7 @@ final class FailoverCluster implements AutoCloseable {
       clientNamespace().run("ip", "addr", "add", backend.content() + "/24", "dev", "eth0");
       Void unused =
           clientNamespace()
-              .call(
+              .callInNamespace(
                   () -> {
                     servers.start(backend);
                     return null;
@@ -68,10 +68,10 @@ final class FailoverCluster implements AutoCloseable {
     }
     Files.createDirectories(directory);
     ClusterSpec spec =
-        SystemBench.spec(directory)
+        SystemBench.baseClusterSpec(directory)
             .onHosts(network.hosts().subList(0, BALANCERS))
             .defaultElectionTimeout()
-            .farm(farm)
+            .addFarm(farm)
             .addConfigLine("promotion.gate = strict");
     KeepalivedExample.configureVipTracking(spec);
     this.cluster = spec.build();
@@ -103,7 +103,7 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /** Returns the backend to which the client's session is assigned. */
-  static Farm.Backend backend(Farm.Service service, int client) {
+  static Farm.Backend assignedBackend(Farm.Service service, int client) {
     return service.backends().get(client % BACKENDS);
   }
 
@@ -178,7 +178,7 @@ final class FailoverCluster implements AutoCloseable {
                 i ->
                     SyncFrame.write(farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
                         .withContent(
-                            (backend(service(), i).content() + "\0")
+                            (assignedBackend(service(), i).content() + "\0")
                                 .getBytes(StandardCharsets.US_ASCII)))
             .toList();
     ExecutorService threads = Executors.newFixedThreadPool(BALANCERS);

@@ -45,11 +45,12 @@ final class FileSetInitialSyncBenchmark {
       System.err.println("bench: filling, round " + i + " of " + count);
       runRound(Files.createDirectory(directory.resolve("filling" + i)));
     }
-    rounds.write(out);
+    rounds.writeMediansAndRounds(out);
   }
 
   private void runRound(Path round) throws IOException {
-    ClusterSpec spec = SystemBench.threeMemberSpec(round.resolve("ssyncd")).slowPounds();
+    ClusterSpec spec =
+        SystemBench.threeMemberSpec(round.resolve("ssyncd")).simulateRealPoundWriteCost();
     for (String member : List.of("lb1", "lb2", "lb3")) {
       Path memberDirectory = Files.createDirectory(round.resolve(member));
       spec.addMemberConfigLine(

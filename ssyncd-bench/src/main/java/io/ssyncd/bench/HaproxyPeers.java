@@ -55,7 +55,7 @@ final class HaproxyPeers implements AutoCloseable {
   /** Starts the HAProxy processes and waits until the peers are connected. */
   HaproxyPeers(Path directory) throws IOException, InterruptedException {
     this.directory = Files.createDirectories(directory);
-    List<Host> hosts = Host.onLoopback(3);
+    List<Host> hosts = Host.createLoopbackHosts(3);
     StringBuilder peers = new StringBuilder();
     for (int i = 0; i < hosts.size(); i++) {
       peers.append("  peer p%d %s:%d\n".formatted(i, hosts.get(i).address(), Host.PORT));
@@ -84,7 +84,7 @@ final class HaproxyPeers implements AutoCloseable {
             http-request return status 200
           """
               .formatted(
-                  socket(i),
+                  runtimeSocketPath(i),
                   i,
                   peers,
                   SessionKeyGenerator.LENGTH,
@@ -106,7 +106,7 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeers() throws IOException, InterruptedException {
-    send(SessionKeyGenerator.named("first"), 1, 1, 0, 1);
+    sendShareOfRequests(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
     awaitEntryCount(1);
   }
 
@@ -127,7 +127,7 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  send(keys, entries, keysPerRequest, sender, CONNECTIONS);
+                  sendShareOfRequests(keys, entries, keysPerRequest, sender, CONNECTIONS);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -146,7 +146,7 @@ final class HaproxyPeers implements AutoCloseable {
    * Sends one connection's share of the requests. {@code sender} is the index of this connection
    * among {@code senderCount} connections.
    */
-  private void send(
+  private void sendShareOfRequests(
       SessionKeyGenerator keys, int entries, int keysPerRequest, int sender, int senderCount)
       throws IOException, InterruptedException {
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
@@ -211,7 +211,7 @@ final class HaproxyPeers implements AutoCloseable {
   }
 
   private long readEntryCount(int process) throws IOException, InterruptedException {
-    try (SocketChannel channel = connect(socket(process))) {
+    try (SocketChannel channel = connect(runtimeSocketPath(process))) {
       channel.write(ByteBuffer.wrap("show table\n".getBytes(StandardCharsets.US_ASCII)));
       ByteArrayOutputStream response = new ByteArrayOutputStream();
       Channels.newInputStream(channel).transferTo(response);
@@ -243,7 +243,7 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  private Path socket(int process) {
+  private Path runtimeSocketPath(int process) {
     return directory.resolve("control" + process);
   }
 

@@ -59,23 +59,24 @@ final class LargeDatasetBenchmark {
     for (int i = 1; i <= count; i++) {
       System.err.println("bench: large dataset, round " + i + " of " + count);
       Path round = Files.createDirectory(directory.resolve("large"));
-      try (DataHost one = DataHost.btrfs(round.resolve("1"), diskBytes);
-          DataHost two = DataHost.btrfs(round.resolve("2"), diskBytes);
-          DataHost three = DataHost.btrfs(round.resolve("3"), diskBytes);
+      try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), diskBytes);
+          DataHost two = DataHost.createWithBtrfs(round.resolve("2"), diskBytes);
+          DataHost three = DataHost.createWithBtrfs(round.resolve("3"), diskBytes);
           DaemonCluster cluster = createCluster(round, List.of(one, two, three))) {
-        new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds).measure(directories);
+        new LargeDatasetBenchmark(cluster, List.of(one, two, three), rounds)
+            .measureAllPhases(directories);
       }
       SystemBench.deleteRecursively(round);
     }
     out.put("files", directories * FILES_PER_DIRECTORY);
     out.put("bytes", (long) directories * FILES_PER_DIRECTORY * FILE_BYTES);
-    rounds.write(out);
+    rounds.writeMediansAndRounds(out);
   }
 
   private static DaemonCluster createCluster(Path round, List<DataHost> disks) {
-    ClusterSpec spec = SystemBench.spec(round).defaultElectionTimeout().tls();
+    ClusterSpec spec = SystemBench.baseClusterSpec(round).defaultElectionTimeout().enableTls();
     List<Host> hosts = new ArrayList<>();
-    for (Host host : Host.onLoopback(disks.size())) {
+    for (Host host : Host.createLoopbackHosts(disks.size())) {
       DataHost disk = disks.get(hosts.size());
       // Mount with noatime, because each checksum verification would otherwise change the access
       // time of every file.
@@ -89,44 +90,45 @@ final class LargeDatasetBenchmark {
     return spec.onHosts(hosts).build();
   }
 
-  private void measure(int directories) throws IOException {
+  private void measureAllPhases(int directories) throws IOException {
     DaemonMember first = cluster.members().get(0);
-    runShell(disk(first), "btrfs subvolume create live");
+    runShell(datasetDiskOf(first), "btrfs subvolume create live");
     for (int i = 0; i < directories; i++) {
       writeFiles(first, "d" + i, FILES_PER_DIRECTORY);
     }
-    runShell(disk(first), "sync -f .");
+    runShell(datasetDiskOf(first), "sync -f .");
     String checksum = checksum(first, "live");
     cluster.start().awaitLeader();
-    request(first, switchToMaster());
+    sendControlRequest(first, newSwitchToMasterRequest());
     measureFirstCopy(first);
     verifyCopies(checksum);
 
-    DaemonMember leader = awaitServing();
+    DaemonMember leader = awaitLeaderWithWritableDataset();
     checksum = overwriteFiles(leader);
-    time("changeS", () -> replicate(leader));
+    runAndRecordDuration("changeS", () -> snapshotAndAwaitReplicas(leader));
     verifyCopies(checksum);
 
-    DaemonMember formerLeader = awaitServing();
+    DaemonMember formerLeader = awaitLeaderWithWritableDataset();
     DaemonMember successor =
         cluster.members().stream().filter(m -> m != formerLeader).findFirst().orElseThrow();
     checksum = overwriteFiles(formerLeader);
-    time("handoverS", () -> request(successor, switchToMaster()));
-    verify(awaitServing(), "live", checksum);
+    runAndRecordDuration(
+        "handoverS", () -> sendControlRequest(successor, newSwitchToMasterRequest()));
+    verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
     awaitReplicasUpToDate();
 
-    DaemonMember victim = awaitServing();
-    time(
+    DaemonMember victim = awaitLeaderWithWritableDataset();
+    runAndRecordDuration(
         "failoverS",
         () -> {
           victim.kill();
-          awaitServing();
+          awaitLeaderWithWritableDataset();
         });
-    verify(awaitServing(), "live", checksum);
+    verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
 
-    checksum = overwriteFiles(awaitServing());
-    request(awaitServing(), datasetRequest("data-snapshot"));
-    time(
+    checksum = overwriteFiles(awaitLeaderWithWritableDataset());
+    sendControlRequest(awaitLeaderWithWritableDataset(), datasetRequest("data-snapshot"));
+    runAndRecordDuration(
         "rejoinS",
         () -> {
           victim.start();
@@ -136,14 +138,14 @@ final class LargeDatasetBenchmark {
   }
 
   private void measureFirstCopy(DaemonMember leader) throws IOException {
-    time("startS", () -> request(leader, datasetRequest("data-start")));
-    long term = term();
+    runAndRecordDuration("startS", () -> sendControlRequest(leader, datasetRequest("data-start")));
+    long term = highestRaftTerm();
     CpuTime before = cpuTime();
-    time("firstCopyS", this::awaitReplicasUpToDate);
+    runAndRecordDuration("firstCopyS", this::awaitReplicasUpToDate);
     CpuTime after = cpuTime();
     rounds.add("firstCopyDaemonCpuS", after.daemons() - before.daemons());
     rounds.add("firstCopyBtrfsCpuS", after.children() - before.children());
-    rounds.add("firstCopyElections", (double) (term() - term));
+    rounds.add("firstCopyElections", (double) (highestRaftTerm() - term));
   }
 
   /**
@@ -156,17 +158,17 @@ final class LargeDatasetBenchmark {
 
   private void writeFiles(DaemonMember member, String directory, int count) {
     runShell(
-        disk(member),
+        datasetDiskOf(member),
         "mkdir -p live/%s; head -c %d /dev/urandom | split -d -a 4 -b %d - live/%1$s/"
             .formatted(directory, count * FILE_BYTES, FILE_BYTES));
   }
 
-  private void replicate(DaemonMember leader) {
-    request(leader, datasetRequest("data-snapshot"));
+  private void snapshotAndAwaitReplicas(DaemonMember leader) {
+    sendControlRequest(leader, datasetRequest("data-snapshot"));
     awaitReplicasUpToDate();
   }
 
-  private DaemonMember awaitServing() {
+  private DaemonMember awaitLeaderWithWritableDataset() {
     return cluster.await("the dataset is live on the leader", this::findServingLeader);
   }
 
@@ -194,16 +196,16 @@ final class LargeDatasetBenchmark {
   }
 
   private void verifyCopies(String expected) {
-    DaemonMember leader = awaitServing();
+    DaemonMember leader = awaitLeaderWithWritableDataset();
     String generation = status(leader).path("data").path(0).path("generation").asText();
     for (DaemonMember member : cluster.members()) {
       if (member != leader) {
-        verify(member, "copies/" + SET + "@ssyncd-" + generation, expected);
+        verifyChecksum(member, "copies/" + SET + "@ssyncd-" + generation, expected);
       }
     }
   }
 
-  private void verify(DaemonMember member, String directory, String expected) {
+  private void verifyChecksum(DaemonMember member, String directory, String expected) {
     if (!checksum(member, directory).equals(expected)) {
       throw new IllegalStateException(
           directory + " on " + member.name() + " differs from the files that were written");
@@ -213,10 +215,11 @@ final class LargeDatasetBenchmark {
   /** Returns a checksum over the name, size and CRC of every file in the directory. */
   private String checksum(DaemonMember member, String directory) {
     return runShell(
-        disk(member), "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");
+        datasetDiskOf(member),
+        "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");
   }
 
-  private long term() {
+  private long highestRaftTerm() {
     return cluster.statuses().stream().mapToLong(s -> s.path("term").asLong()).max().orElseThrow();
   }
 
@@ -233,13 +236,13 @@ final class LargeDatasetBenchmark {
     return new CpuTime(daemonTicks / TICKS_PER_SECOND, children / TICKS_PER_SECOND);
   }
 
-  private void time(String name, Runnable phase) {
+  private void runAndRecordDuration(String name, Runnable phase) {
     long start = System.nanoTime();
     phase.run();
     rounds.add(name, LatencyBenchmark.secondsSince(start));
   }
 
-  private DataHost disk(DaemonMember member) {
+  private DataHost datasetDiskOf(DaemonMember member) {
     return disks.get(cluster.members().indexOf(member));
   }
 
@@ -247,7 +250,7 @@ final class LargeDatasetBenchmark {
     return member.status().orElse(MissingNode.getInstance());
   }
 
-  private static ObjectNode switchToMaster() {
+  private static ObjectNode newSwitchToMasterRequest() {
     return ControlCall.request("switch").put("to", "master");
   }
 
@@ -255,7 +258,7 @@ final class LargeDatasetBenchmark {
     return ControlCall.request(commandName).put("set", SET);
   }
 
-  private void request(DaemonMember member, ObjectNode request) {
+  private void sendControlRequest(DaemonMember member, ObjectNode request) {
     try {
       ControlCall.Reply reply = ControlCall.send(member.controlSocket(), request, TIMEOUT);
       if (reply.exit() != 0) {

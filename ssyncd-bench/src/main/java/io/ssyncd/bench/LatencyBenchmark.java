@@ -38,7 +38,7 @@ final class LatencyBenchmark {
       }
       SystemBench.deleteRecursively(round);
     }
-    rounds.write(out);
+    rounds.writeMediansAndRounds(out);
   }
 
   private void measureRound(DaemonCluster cluster) throws IOException {

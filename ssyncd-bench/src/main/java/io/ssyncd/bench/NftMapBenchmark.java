@@ -34,10 +34,10 @@ final class NftMapBenchmark {
   }
 
   static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
-    new NftMapBenchmark(directory, out).measure();
+    new NftMapBenchmark(directory, out).measureAllPhases();
   }
 
-  private void measure() throws IOException, InterruptedException {
+  private void measureAllPhases() throws IOException, InterruptedException {
     Path rules =
         Files.writeString(
             directory.resolve("map.nft"),
@@ -52,7 +52,7 @@ final class NftMapBenchmark {
                 .concat(" : 0x200 }\n"));
     try (BalancerNetwork network = BalancerNetwork.of(2);
         DaemonCluster cluster =
-            SystemBench.spec(directory.resolve("maps"))
+            SystemBench.baseClusterSpec(directory.resolve("maps"))
                 .onHosts(network.hosts())
                 .members("lb1", "lb2")
                 .addConfigLine("nft { enabled = true, maps = [\"" + MAP + "\"] }")
@@ -70,7 +70,7 @@ final class NftMapBenchmark {
       long start = System.nanoTime();
       out.put("toolWritesS", measureCommandCpuSeconds(kernel, "nft -f " + elements));
       cluster.awaitCount("nft", MAP, ELEMENTS);
-      out.put("replicatedAfterS", seconds(System.nanoTime() - start));
+      out.put("replicatedAfterS", toRoundedSeconds(System.nanoTime() - start));
       out.put("leaderCollectsS", cpuSecondsSince(before[0], leader));
       out.put("followerTakesS", cpuSecondsSince(before[1], follower));
       out.put(
@@ -103,11 +103,12 @@ final class NftMapBenchmark {
     String times =
         namespace.run("bash", "-c", "TIMEFORMAT='%U %S'; { time " + command + "; } 2>&1");
     String[] parts = times.strip().split(" ", -1);
-    return seconds(Math.round(1e9 * (Double.parseDouble(parts[0]) + Double.parseDouble(parts[1]))));
+    return toRoundedSeconds(
+        Math.round(1e9 * (Double.parseDouble(parts[0]) + Double.parseDouble(parts[1]))));
   }
 
   private static double cpuSecondsSince(Duration before, DaemonMember member) {
-    return seconds(cpuTime(member).minus(before).toNanos());
+    return toRoundedSeconds(cpuTime(member).minus(before).toNanos());
   }
 
   private static Duration cpuTime(DaemonMember member) {
@@ -116,7 +117,7 @@ final class NftMapBenchmark {
         .orElseThrow();
   }
 
-  private static double seconds(long nanos) {
+  private static double toRoundedSeconds(long nanos) {
     return Math.round(nanos / 1e7) / 100.0;
   }
 }

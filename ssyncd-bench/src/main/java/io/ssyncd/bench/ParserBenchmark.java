@@ -53,14 +53,14 @@ public class ParserBenchmark {
   public String family = "ipv4";
 
   private final List<byte[]> chunks = new ArrayList<>();
-  private final Sum sum = new Sum();
+  private final ChecksumRowHandler sum = new ChecksumRowHandler();
 
   /** Generates the text of an xt_recent table in the kernel's format. */
   @Setup
   public void generateTableText() {
     StringBuilder piece = new StringBuilder();
     for (int i = 0; i < ROWS; i++) {
-      String row = row(i);
+      String row = formatKernelRow(i);
       if (piece.length() + row.length() > CHUNK_BYTES) {
         chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
         piece.setLength(0);
@@ -70,7 +70,7 @@ public class ParserBenchmark {
     chunks.add(piece.toString().getBytes(StandardCharsets.US_ASCII));
   }
 
-  private String row(int i) {
+  private String formatKernelRow(int i) {
     String address =
         family.equals("ipv6")
             ? "2001:0db8:0000:0000:0000:0000:0000:%04x".formatted(i)
@@ -96,7 +96,7 @@ public class ParserBenchmark {
     return sum.seen;
   }
 
-  private static final class Sum implements RowHandler {
+  private static final class ChecksumRowHandler implements RowHandler {
     long seen;
 
     @Override

@@ -35,14 +35,14 @@ final class ParserBenchmarkRunner {
             each.getParams().getParam("family") + ", " + each.getParams().getParam("stamps");
         ObjectNode result = out.putObject(name + " stamps");
         result.put("rowsPerSecond", Math.round(each.getPrimaryResult().getScore()));
-        result.put("bytesAllocatedPerRow", bytesPerRow(each));
+        result.put("bytesAllocatedPerRow", allocatedBytesPerRow(each));
       }
     } catch (RunnerException e) {
       throw new IOException(e);
     }
   }
 
-  private static double bytesPerRow(RunResult of) {
+  private static double allocatedBytesPerRow(RunResult of) {
     for (Result<?> each : of.getSecondaryResults().values()) {
       if (each.getLabel().endsWith(BYTES_PER_OPERATION)) {
         return Math.round(each.getScore() * 10) / 10.0;

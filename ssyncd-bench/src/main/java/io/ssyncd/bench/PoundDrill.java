@@ -65,7 +65,7 @@ public final class PoundDrill {
    * names of the cases to run. The default is all cases.
    */
   public static void main(String[] args) throws IOException, InterruptedException {
-    List<FarmChange> all = FarmChange.all("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);
+    List<FarmChange> all = FarmChange.allTestCases("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);
     List<String> names = List.of(args).subList(Math.min(1, args.length), args.length);
     List<FarmChange> chosen =
         all.stream().filter(c -> names.isEmpty() || names.contains(c.name())).toList();
@@ -101,12 +101,12 @@ public final class PoundDrill {
         servers.start(backend);
       }
       ClusterSpec spec =
-          ClusterSpec.in(directory)
+          ClusterSpec.inDirectory(directory)
               .members("lb1", "lb2", WITNESS)
-              .witness(WITNESS)
+              .markAsWitness(WITNESS)
               .onHosts(hosts(network, directory))
               .electionTimeout(Duration.ofSeconds(5));
-      changes.forEach(change -> spec.farm(change.before()));
+      changes.forEach(change -> spec.addFarm(change.before()));
       try (DaemonCluster cluster = spec.addConfigLine("http.socket-dir = /tmp").build()) {
         PoundDrill drill = new PoundDrill(binary, changes, cluster);
         try {
@@ -133,10 +133,10 @@ public final class PoundDrill {
   private void run() throws IOException, InterruptedException {
     cluster.start();
     for (DaemonMember member : balancers()) {
-      for (DrillPound pound : pounds(member)) {
+      for (DrillPound pound : poundsRunningOn(member)) {
         pound.configure(pound.change().before());
       }
-      restart(member, changes);
+      restartPounds(member, changes);
     }
     cluster.awaitThat("all answer", () -> cluster.statuses().size() == cluster.members().size());
     DaemonMember first = awaitServingLeader();
@@ -154,11 +154,11 @@ public final class PoundDrill {
 
     printProgress(second.name() + " dies");
     second.kill();
-    pounds(second).forEach(DrillPound::close);
+    poundsRunningOn(second).forEach(DrillPound::close);
     checkClients("death", awaitServingLeader(), changes);
 
     printProgress(second.name() + " comes back, and is made the leader");
-    restart(second, changes);
+    restartPounds(second, changes);
     second.start();
     awaitSessionsReplicated();
     cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exit() == 0);
@@ -187,12 +187,12 @@ public final class PoundDrill {
 
   private void applyConfigChanges(DaemonMember leader) throws IOException {
     for (DaemonMember member : balancers()) {
-      for (DrillPound pound : pounds(member)) {
-        if (pound.change().restarted() != FarmChange.Restarted.UNTOUCHED) {
+      for (DrillPound pound : poundsRunningOn(member)) {
+        if (pound.change().restarted() != FarmChange.RestartedPounds.UNTOUCHED) {
           pound.configure(pound.change().after());
         }
       }
-      restart(
+      restartPounds(
           member,
           changes.stream()
               .filter(
@@ -204,9 +204,9 @@ public final class PoundDrill {
     }
   }
 
-  private void restart(DaemonMember member, List<FarmChange> which) throws IOException {
+  private void restartPounds(DaemonMember member, List<FarmChange> which) throws IOException {
     List<DrillPound> some =
-        pounds(member).stream().filter(pound -> which.contains(pound.change())).toList();
+        poundsRunningOn(member).stream().filter(pound -> which.contains(pound.change())).toList();
     for (DrillPound pound : some) {
       pound.restart();
     }
@@ -217,7 +217,7 @@ public final class PoundDrill {
     return cluster.members().stream().filter(one -> !one.name().equals(WITNESS)).toList();
   }
 
-  private List<DrillPound> pounds(DaemonMember member) {
+  private List<DrillPound> poundsRunningOn(DaemonMember member) {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 

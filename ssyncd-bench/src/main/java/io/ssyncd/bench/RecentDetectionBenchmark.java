@@ -89,18 +89,18 @@ final class RecentDetectionBenchmark {
    * epoch.
    */
   private static long kernelLastSeenMs(TableIntake intake, int client) throws IOException {
-    SessionRecord held = intake.table().get(key(client));
+    SessionRecord held = intake.table().get(recentKeyOfClient(client));
     return held instanceof RecentEntry entry ? entry.lastSeenMs() : 0;
   }
 
-  private static RecentKey key(int client) throws IOException {
+  private static RecentKey recentKeyOfClient(int client) throws IOException {
     byte[] address = InetAddress.getByName(ClientNetwork.clientAddress(client)).getAddress();
     return new RecentKey("T", Bytes.of(address));
   }
 
   private static long measureDetectionNanos(ClientNetwork network, TableIntake intake, int client)
       throws IOException, InterruptedException {
-    RecentKey key = key(client);
+    RecentKey key = recentKeyOfClient(client);
     long start = System.nanoTime();
     network.sendPacket(client);
     while (intake.table().get(key) == null) {

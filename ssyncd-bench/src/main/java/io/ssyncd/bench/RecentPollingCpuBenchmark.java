@@ -41,20 +41,22 @@ final class RecentPollingCpuBenchmark {
   }
 
   static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
-    new RecentPollingCpuBenchmark(directory).measure(out);
+    new RecentPollingCpuBenchmark(directory).measureWithAndWithoutTables(out);
   }
 
-  private void measure(ObjectNode out) throws IOException, InterruptedException {
+  private void measureWithAndWithoutTables(ObjectNode out)
+      throws IOException, InterruptedException {
     out.put("tables", TABLES).put("rowsEach", RecentTablesFixture.ROWS_PER_TABLE);
     CpuUsage without =
-        measureCpuUsage(SystemBench.spec(directory.resolve("without")).members("lb1"), 0);
-    out.put("percentOfACoreWithoutTables", percent(without.steady));
+        measureCpuUsage(
+            SystemBench.baseClusterSpec(directory.resolve("without")).members("lb1"), 0);
+    out.put("percentOfACoreWithoutTables", toRoundedPercent(without.steady));
     for (int stamps : STAMPS) {
       try (RecentTablesFixture tables = RecentTablesFixture.create(TABLES)) {
         tables.fill(stamps);
         CpuUsage with =
             measureCpuUsage(
-                SystemBench.spec(directory.resolve("with-" + stamps))
+                SystemBench.baseClusterSpec(directory.resolve("with-" + stamps))
                     .members("lb1")
                     .enableRecent()
                     .addConfigLine("recent.interval = 200 ms")
@@ -62,9 +64,9 @@ final class RecentPollingCpuBenchmark {
                     .addConfigLine("metrics.listen = \"" + METRICS + "\""),
                 TABLES * RecentTablesFixture.ROWS_PER_TABLE);
         out.putObject(stamps == 1 ? "oneStampEach" : stamps + "StampsEach")
-            .put("percentOfACoreWithTables", percent(with.steady))
-            .put("percentOfACoreForPolling", percent(with.steady - without.steady))
-            .put("percentInTheFirstMinute", percent(with.first - without.first))
+            .put("percentOfACoreWithTables", toRoundedPercent(with.steady))
+            .put("percentOfACoreForPolling", toRoundedPercent(with.steady - without.steady))
+            .put("percentInTheFirstMinute", toRoundedPercent(with.first - without.first))
             .put("readsOfATablePerSecond", Math.round(pollsPerSecond / TABLES * 100) / 100.0);
       }
     }
@@ -118,7 +120,7 @@ final class RecentPollingCpuBenchmark {
         .orElseThrow();
   }
 
-  private static double percent(double share) {
+  private static double toRoundedPercent(double share) {
     return Math.round(share * 1000) / 10.0;
   }
 }

@@ -86,9 +86,9 @@ public final class RecentSinkRates {
       for (int i = 0; i < ROUNDS; i++) {
         full.add(rates.measureWrite());
       }
-      Rate.median(empty, out.putObject("intoEmptyTables"));
-      Rate.median(fresh, out.putObject("rewritesOfFullTables"));
-      Rate.median(full, out.putObject("rewritesOfFullTablesWithFullRings"));
+      Rate.writeMediansToJson(empty, out.putObject("intoEmptyTables"));
+      Rate.writeMediansToJson(fresh, out.putObject("rewritesOfFullTables"));
+      Rate.writeMediansToJson(full, out.putObject("rewritesOfFullTablesWithFullRings"));
       rates.endpoint.close();
     }
   }
@@ -166,7 +166,7 @@ public final class RecentSinkRates {
    *     an idle machine
    */
   private record Rate(double entriesPerSecond, double entriesPerCpuSecond) {
-    static void median(List<Rate> of, ObjectNode out) {
+    static void writeMediansToJson(List<Rate> of, ObjectNode out) {
       out.put("entriesPerSecond", median(of.stream().mapToDouble(Rate::entriesPerSecond)));
       out.put(
           "entriesPerProcessorSecond", median(of.stream().mapToDouble(Rate::entriesPerCpuSecond)));

@@ -50,7 +50,12 @@ final class ReplicationGapMonitor implements AutoCloseable {
           WatchStream.open(member.controlSocket(), (key, nanos) -> tracker.recordEvent(nanos)));
     }
     pound.command(
-        "rate " + RATE + " " + MAX_SECONDS + " " + SessionKeyGenerator.named(name).prefix());
+        "rate "
+            + RATE
+            + " "
+            + MAX_SECONDS
+            + " "
+            + SessionKeyGenerator.withPaddedPrefix(name).prefix());
   }
 
   /** Discards the gaps measured so far. */

@@ -55,7 +55,7 @@ final class ReplicationLatencyProbe {
    */
   Latencies measure(String name, int perSecond, int seconds, BooleanSupplier shouldStop)
       throws IOException {
-    SessionKeyGenerator keys = SessionKeyGenerator.named(name);
+    SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(name);
     String prefix = keys.prefix();
     int events = perSecond * seconds;
     List<AtomicLongArray> arrivals = new ArrayList<>();

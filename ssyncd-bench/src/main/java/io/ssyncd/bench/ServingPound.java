@@ -52,14 +52,16 @@ final class ServingPound implements AutoCloseable {
   ServingPound(NetworkNamespace host, DaemonMember member, Farm farm)
       throws IOException, InterruptedException {
     if (usesRealPound()) {
-      pound = host.call(() -> PoundProcess.startReal(member.directory().resolve("pound"), farm));
+      pound =
+          host.callInNamespace(
+              () -> PoundProcess.startReal(member.directory().resolve("pound"), farm));
       http = null;
     } else {
       PoundSimulatorProcess simulator =
           PoundSimulatorProcess.start(
               member.directory().resolve("pound"), farm, "--moves-buffer", Boolean.toString(true));
       pound = simulator;
-      http = host.call(() -> startHttpServer(simulator));
+      http = host.callInNamespace(() -> startHttpServer(simulator));
     }
   }
 
@@ -82,7 +84,7 @@ final class ServingPound implements AutoCloseable {
             }
             String key = cookie.substring(service.id().length() + 1);
             int backend = Integer.parseInt(simulator.command("request 0/0 " + key));
-            byte[] name = name(service.backends().get(backend));
+            byte[] name = backendNameBytes(service.backends().get(backend));
             exchange.sendResponseHeaders(200, name.length);
             exchange.getResponseBody().write(name);
           }
@@ -91,7 +93,7 @@ final class ServingPound implements AutoCloseable {
     return server;
   }
 
-  private static byte[] name(Farm.Backend backend) {
+  private static byte[] backendNameBytes(Farm.Backend backend) {
     return FarmChange.backendName(backend).getBytes(StandardCharsets.US_ASCII);
   }
 

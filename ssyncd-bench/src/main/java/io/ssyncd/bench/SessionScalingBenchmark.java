@@ -45,14 +45,14 @@ final class SessionScalingBenchmark {
 
   void run(ObjectNode out) throws IOException, InterruptedException {
     try (DaemonCluster cluster =
-        SystemBench.spec(directory.resolve("growth"))
+        SystemBench.baseClusterSpec(directory.resolve("growth"))
             .defaultElectionTimeout()
-            .farm(SystemBench.FARM, "4x86400")
+            .addFarm(SystemBench.FARM, "4x86400")
             .addConfigLine("http.max-sessions = 12000000")
             .environment("SSYNCD_JAVA_OPTS", "-Xmx4g")
             .build()) {
       cluster.startPounds().start().awaitLeader();
-      out.put("emptyMb", mb(LiveHeap.measureBytes(cluster.followers().get(0))));
+      out.put("emptyMb", toMebibytes(LiveHeap.measureBytes(cluster.followers().get(0))));
       for (int size : sizes) {
         System.err.println("bench: " + size + " sessions");
         measureAtSize(cluster, size, out.withArray("sizes").addObject());
@@ -63,27 +63,27 @@ final class SessionScalingBenchmark {
   private static void measureAtSize(DaemonCluster cluster, int size, ObjectNode out)
       throws IOException, InterruptedException {
     out.put("sessions", size);
-    fill(cluster, size, out);
+    addSessionsAndMeasureRate(cluster, size, out);
     DaemonMember leader = cluster.awaitLeader();
     DaemonMember follower = cluster.followers().get(0);
-    put(out, "leaderResidentMb", leader.daemon().residentKb() / 1024.0);
-    put(out, "followerResidentMb", follower.daemon().residentKb() / 1024.0);
+    printAndRecordResult(out, "leaderResidentMb", leader.daemon().residentKb() / 1024.0);
+    printAndRecordResult(out, "followerResidentMb", follower.daemon().residentKb() / 1024.0);
 
     long start = System.nanoTime();
     leader.sendRequest(ControlCall.request("digest"));
-    put(out, "digestS", LatencyBenchmark.secondsSince(start));
+    printAndRecordResult(out, "digestS", LatencyBenchmark.secondsSince(start));
     measureSnapshot(cluster, leader, size, out);
-    put(out, "diskMb", mb(directorySizeBytes(follower.dataDirectory())));
+    printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
 
     follower.kill();
-    put(out, "restartS", timeCatchUp(cluster, follower));
+    printAndRecordResult(out, "restartS", timeCatchUp(cluster, follower));
     follower.kill();
     follower.deleteDataDirectory();
-    put(out, "freshMemberS", timeCatchUp(cluster, follower));
-    put(out, "followerLiveMb", mb(LiveHeap.measureBytes(follower)));
+    printAndRecordResult(out, "freshMemberS", timeCatchUp(cluster, follower));
+    printAndRecordResult(out, "followerLiveMb", toMebibytes(LiveHeap.measureBytes(follower)));
     // Measure the leader's heap last, because the full garbage collection may make it lose
     // leadership.
-    put(out, "leaderLiveMb", mb(LiveHeap.measureBytes(leader)));
+    printAndRecordResult(out, "leaderLiveMb", toMebibytes(LiveHeap.measureBytes(leader)));
     cluster.awaitConvergence();
     cluster.awaitThat("a standby is current", () -> isAnyStandbyInSync(cluster));
 
@@ -91,11 +91,11 @@ final class SessionScalingBenchmark {
     next.kill();
     start = System.nanoTime();
     cluster.awaitLeader();
-    put(out, "promotionS", LatencyBenchmark.secondsSince(start));
+    printAndRecordResult(out, "promotionS", LatencyBenchmark.secondsSince(start));
     timeCatchUp(cluster, next);
   }
 
-  private static void fill(DaemonCluster cluster, int size, ObjectNode out) {
+  private static void addSessionsAndMeasureRate(DaemonCluster cluster, int size, ObjectNode out) {
     DaemonMember leader = cluster.awaitLeader();
     int missing = size - ThroughputBenchmark.replicatedSessionCount(cluster);
     int timed = Math.min(MAX_TIMED_SESSIONS, missing / 2);
@@ -104,8 +104,9 @@ final class SessionScalingBenchmark {
         ThroughputBenchmark.measureSessionRate(cluster, leader, "before" + name, missing - timed);
     long before = totalCpuNanos(cluster);
     double rate = ThroughputBenchmark.measureSessionRate(cluster, leader, "timed" + name, timed);
-    put(out, "sessionsPerSecond", rate);
-    put(out, "processorUsASession", (totalCpuNanos(cluster) - before) / 1e3 / timed);
+    printAndRecordResult(out, "sessionsPerSecond", rate);
+    printAndRecordResult(
+        out, "processorUsASession", (totalCpuNanos(cluster) - before) / 1e3 / timed);
   }
 
   /** Returns the CPU time used by all daemons together. */
@@ -129,8 +130,8 @@ final class SessionScalingBenchmark {
       gapMonitor.reset();
       long start = System.nanoTime();
       purge.join();
-      put(out, "snapshotS", LatencyBenchmark.secondsSince(start));
-      put(out, "longestSilenceMs", gapMonitor.longestGapMs());
+      printAndRecordResult(out, "snapshotS", LatencyBenchmark.secondsSince(start));
+      printAndRecordResult(out, "longestSilenceMs", gapMonitor.longestGapMs());
     }
   }
 
@@ -182,12 +183,12 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static double mb(long bytes) {
+  private static double toMebibytes(long bytes) {
     return bytes / MB;
   }
 
-  private static void put(ObjectNode out, String name, double value) {
-    System.err.println("bench:   " + name + " " + BenchmarkResults.rounded(value));
-    out.put(name, BenchmarkResults.rounded(value));
+  private static void printAndRecordResult(ObjectNode out, String name, double value) {
+    System.err.println("bench:   " + name + " " + BenchmarkResults.roundForReport(value));
+    out.put(name, BenchmarkResults.roundForReport(value));
   }
 }

@@ -86,7 +86,8 @@ public final class SystemBench {
                 new FailoverBenchmark(directory)
                     .run(sizes("50000"), rounds(3), addResultSection("failover"));
         case "upgrade" -> {
-          Distribution from = Distribution.in(Path.of(System.getProperty("ssyncd.bench.from")));
+          Distribution from =
+              Distribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
           passed =
               new RollingUpgradeBenchmark(directory, from)
                   .run(sizes("10000")[0], addResultSection("upgrade"));
@@ -129,10 +130,10 @@ public final class SystemBench {
    * Returns a cluster specification whose members fsync their Raft logs by default, as in
    * production. The test kit's default is not to fsync.
    */
-  static ClusterSpec spec(Path directory) {
+  static ClusterSpec baseClusterSpec(Path directory) {
     ClusterSpec spec =
-        ClusterSpec.in(directory).addConfigLine("cluster.durability = " + DURABILITY);
-    return TLS ? spec.tls() : spec;
+        ClusterSpec.inDirectory(directory).addConfigLine("cluster.durability = " + DURABILITY);
+    return TLS ? spec.enableTls() : spec;
   }
 
   /**
@@ -148,7 +149,7 @@ public final class SystemBench {
    * slow as real ones.
    */
   private static DaemonCluster clusterWithStandbySync(Path directory) {
-    return threeMemberSpec(directory).slowPounds().build();
+    return threeMemberSpec(directory).simulateRealPoundWriteCost().build();
   }
 
   /**
@@ -156,7 +157,7 @@ public final class SystemBench {
    * timeout.
    */
   static ClusterSpec threeMemberSpec(Path directory) {
-    return spec(directory).defaultElectionTimeout().farm(FARM, "4x86400");
+    return baseClusterSpec(directory).defaultElectionTimeout().addFarm(FARM, "4x86400");
   }
 
   static void deleteRecursively(Path directory) throws IOException {

@@ -98,16 +98,16 @@ public class TableBenchmark {
    * benchmarks use.
    */
   @Setup
-  public void fill() throws IOException {
+  public void setUpRecordsAndBatches() throws IOException {
     for (int i = 0; i < RECORDS; i++) {
       byte[] key = new byte[kinds.equals("mixed") && i % 2 == 1 ? IPV4_BYTES : 32];
       random.nextBytes(key);
       keys.add(Bytes.of(key));
     }
-    openEpoch();
+    startLeaderEpoch();
     for (int from = 0; from < RECORDS; from += BATCH) {
       int first = from;
-      apply(i -> keys.get(Math.min(first + i, RECORDS - 1)));
+      applyBatchOfPuts(i -> keys.get(Math.min(first + i, RECORDS - 1)));
     }
     for (int i = 0; i < BATCH; i++) {
       sampleMutations.add(createPut(keys.get(i)));
@@ -124,7 +124,7 @@ public class TableBenchmark {
     snapshot = writeSnapshot().toByteArray();
   }
 
-  private void openEpoch() {
+  private void startLeaderEpoch() {
     epoch = ++index;
     sequence = 0;
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));
@@ -142,7 +142,7 @@ public class TableBenchmark {
             new HttpKey("f1", 0, key.at(1) & 3, key), key.at(0) & 7, address, random.nextLong()));
   }
 
-  private Outcome apply(IntFunction<Bytes> keyOf) {
+  private Outcome applyBatchOfPuts(IntFunction<Bytes> keyOf) {
     builder.clear();
     for (int i = 0; i < BATCH; i++) {
       builder.add(createPut(keyOf.apply(i)));
@@ -178,7 +178,7 @@ public class TableBenchmark {
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Outcome makeEncodeAndApplyRefreshes() {
-    return apply(i -> keys.get(random.nextInt(RECORDS)));
+    return applyBatchOfPuts(i -> keys.get(random.nextInt(RECORDS)));
   }
 
   /** Measures decoding and applying pre-encoded updates of random existing records. */

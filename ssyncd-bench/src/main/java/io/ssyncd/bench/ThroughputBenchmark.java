@@ -71,7 +71,7 @@ final class ThroughputBenchmark {
       SystemBench.deleteRecursively(round);
     }
     out.put("sessions", SESSIONS).put("keyBytes", SessionKeyGenerator.LENGTH);
-    rounds.write(out);
+    rounds.writeMediansAndRounds(out);
     ObjectNode ratios = out.putObject("ratios");
     rounds.writeRatio(ratios, "toHaproxy", "sessionsPerSecond", "haproxyPerSecond");
     rounds.writeRatio(
@@ -137,7 +137,7 @@ final class ThroughputBenchmark {
     long start = System.nanoTime();
     leader
         .pound(SystemBench.FARM)
-        .generateTraffic(SessionKeyGenerator.named(name).prefix(), sessions);
+        .generateTraffic(SessionKeyGenerator.withPaddedPrefix(name).prefix(), sessions);
     cluster.awaitSessions(SystemBench.FARM, expectedSessions);
     return sessions * 1e9 / (System.nanoTime() - start);
   }
@@ -150,31 +150,36 @@ final class ThroughputBenchmark {
   private void measureHaproxy(Path directory) throws IOException, InterruptedException {
     try (HaproxyPeers peers = new HaproxyPeers(directory)) {
       peers.measureInsertRate(
-          SessionKeyGenerator.named("warm"), SESSIONS, HaproxyPeers.MAX_KEYS_PER_REQUEST);
+          SessionKeyGenerator.withPaddedPrefix("warm"),
+          SESSIONS,
+          HaproxyPeers.MAX_KEYS_PER_REQUEST);
       recordRate(
           "haproxy",
           OWN_PID,
           () ->
               peers.measureInsertRate(
-                  SessionKeyGenerator.named("client"),
+                  SessionKeyGenerator.withPaddedPrefix("client"),
                   SESSIONS,
                   HaproxyPeers.MAX_KEYS_PER_REQUEST));
       int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
       recordRate(
           "haproxyOneARequest",
           OWN_PID,
-          () -> peers.measureInsertRate(SessionKeyGenerator.named("one"), fewer, 1));
+          () -> peers.measureInsertRate(SessionKeyGenerator.withPaddedPrefix("one"), fewer, 1));
     }
   }
 
   private void measureEtcd(Path directory) throws IOException, InterruptedException {
     try (EtcdCluster members = new EtcdCluster(directory)) {
-      members.measurePutRate(SessionKeyGenerator.named("warm"), PUTS / 4, ETCD_CLIENTS[0]);
+      members.measurePutRate(
+          SessionKeyGenerator.withPaddedPrefix("warm"), PUTS / 4, ETCD_CLIENTS[0]);
       for (int clients : ETCD_CLIENTS) {
         recordRate(
             "etcd" + clients,
             OWN_PID,
-            () -> members.measurePutRate(SessionKeyGenerator.named("by" + clients), PUTS, clients));
+            () ->
+                members.measurePutRate(
+                    SessionKeyGenerator.withPaddedPrefix("by" + clients), PUTS, clients));
       }
     }
   }
@@ -187,7 +192,7 @@ final class ThroughputBenchmark {
       throws IOException, InterruptedException {
     long before = cpuNanos(generatorPid);
     long start = System.nanoTime();
-    rounds.add(name + "PerSecond", measured.perSecond());
+    rounds.add(name + "PerSecond", measured.measureRatePerSecond());
     double cores = (cpuNanos(generatorPid) - before) / (double) (System.nanoTime() - start);
     rounds.add(name + "GeneratorCores", cores);
   }
@@ -200,6 +205,6 @@ final class ThroughputBenchmark {
   }
 
   private interface RateMeasurement {
-    double perSecond() throws IOException, InterruptedException;
+    double measureRatePerSecond() throws IOException, InterruptedException;
   }
 }

@@ -53,13 +53,13 @@ public final class LegacyListingWriter {
       listener = -1;
       writeUtf8("farm:  " + TerminalEscaper.escape(farm) + "\n");
     }
-    if (item.listener() != listener) {
-      listener = item.listener();
+    if (item.listenerIndex() != listener) {
+      listener = item.listenerIndex();
       service = -1;
       writeUtf8("\thttp Listener: " + listener + "\n");
     }
-    if (item.service() != service) {
-      service = item.service();
+    if (item.serviceIndex() != service) {
+      service = item.serviceIndex();
       writeUtf8(" \t\tService: " + service + "\n");
     }
     writeLatin1(
@@ -83,7 +83,7 @@ public final class LegacyListingWriter {
   /** Writes one item of {@code show}, in the format of its record kind. */
   public void writeRecord(JsonNode json) {
     RecordView item = new RecordView(json);
-    if (item.hasText()) {
+    if (item.hasFormattedValue()) {
       writeGenericRecord(item);
     } else if (item.hasPacketTimestamps()) {
       writeRecentEntry(json);
@@ -99,7 +99,7 @@ public final class LegacyListingWriter {
   private void writeGenericRecord(RecordView item) {
     writeTableHeaderIfNew(item);
     String recordKey = item.hasKey() ? formatKey(item) : item.address();
-    String text = item.text();
+    String text = item.formattedValue();
     String to = text.startsWith("->") ? " " : ": ";
     writeLatin1(" " + recordKey + to + TerminalEscaper.escapeBytes(text) + "\n");
   }
@@ -130,7 +130,7 @@ public final class LegacyListingWriter {
     String name = TerminalEscaper.escape(item.scope());
     if (item.hasServices()) {
       writeUtf8("farm:  " + name + "\n");
-      item.services().forEach(each -> writeUtf8(each.count() + "\n"));
+      item.countsPerService().forEach(each -> writeUtf8(each.count() + "\n"));
     } else {
       writeUtf8("# " + name + ": " + item.count() + "\n");
     }

@@ -30,7 +30,7 @@ public final class ReadinessSummary {
     if (!member.reachable()) {
       return "UNREACHABLE";
     }
-    if (member.witness()) {
+    if (member.isWitness()) {
       return "votes only";
     }
     if (isInMaintenance(member)) {
@@ -57,7 +57,8 @@ public final class ReadinessSummary {
   public static Optional<ComponentReadiness> worstProblem(MemberView member) {
     ComponentReadiness worst = null;
     for (ComponentReadiness subject : member.readiness().components()) {
-      if (!subject.deliberate() && impactRank(subject) > (worst == null ? 0 : impactRank(worst))) {
+      if (!subject.isCausedByConfiguration()
+          && impactRank(subject) > (worst == null ? 0 : impactRank(worst))) {
         worst = subject;
       }
     }
@@ -88,9 +89,9 @@ public final class ReadinessSummary {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
       Readiness readiness = member.readiness();
-      boolean older = !readiness.reported();
+      boolean older = !readiness.isReportedByMember();
       for (ComponentReadiness subject : readiness.components()) {
-        if (older || subject.deliberate()) {
+        if (older || subject.isCausedByConfiguration()) {
           lines.add(
               "A failover to "
                   + member.name()

@@ -12,9 +12,9 @@ public final class SessionLocationText {
   private SessionLocationText() {}
 
   /** Returns the session's listener and service, such as {@code port 443, service web}. */
-  public static String describe(RecordView session) {
+  public static String describeListenerAndService(RecordView session) {
     String listener =
-        session.hasPort() ? "port " + session.port() : "listener #" + session.listener();
+        session.hasPort() ? "port " + session.port() : "listener #" + session.listenerIndex();
     return listener
         + ", service "
         + serviceLabel(session)
@@ -26,7 +26,7 @@ public final class SessionLocationText {
    * name.
    */
   public static String serviceLabel(RecordView session) {
-    return session.hasServiceName() ? session.serviceName() : "#" + session.service();
+    return session.hasServiceName() ? session.serviceName() : "#" + session.serviceIndex();
   }
 
   /**
@@ -34,14 +34,14 @@ public final class SessionLocationText {
    * for the backend, such as a firewall mark.
    */
   public static String backendLabel(RecordView session) {
-    if (session.hasData()) {
-      return session.data();
+    if (session.hasNftElementValue()) {
+      return session.nftElementValue();
     }
     String address = TerminalEscaper.decodeBytes(session.address());
     if (session.hasBackendPort()) {
       return (address.contains(":") ? "[" + address + "]" : address) + ":" + session.backendPort();
     }
-    return address.isEmpty() ? "#" + session.backend() : address;
+    return address.isEmpty() ? "#" + session.backendIndex() : address;
   }
 
   /**

@@ -112,7 +112,7 @@ public final class StatusSummary {
    * balancer left to serve clients.
    */
   public static long tolerableFailures(ClusterView status) {
-    long serving = members(status).filter(m -> m.reachable() && !m.witness()).count();
+    long serving = members(status).filter(m -> m.reachable() && !m.isWitness()).count();
     return Math.min(
         reachableVoters(status) - quorumSize(status), serving - countInMaintenance(status) - 1);
   }
@@ -131,7 +131,7 @@ public final class StatusSummary {
   }
 
   private static Stream<MemberView> voters(ClusterView status) {
-    return members(status).filter(MemberView::voter);
+    return members(status).filter(MemberView::isVoter);
   }
 
   /**
@@ -153,7 +153,7 @@ public final class StatusSummary {
   /** Returns a summary of whether the file sets are equal on all members. */
   public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> differing = new ArrayList<>();
-    for (FileSetSummary set : status.files()) {
+    for (FileSetSummary set : status.fileSetSummaries()) {
       if (!set.isEqualOnAllMembers()) {
         List<String> members = new ArrayList<>();
         set.differingMembers().forEach(member -> members.add(formatName.apply(member)));
@@ -164,7 +164,7 @@ public final class StatusSummary {
                     : " differs on " + joinNames(members)));
       }
     }
-    int all = status.files().size();
+    int all = status.fileSetSummaries().size();
     return differing.isEmpty()
         ? (all == 1 ? "1 file set is" : all + " file sets are") + " equal on all members"
         : "NOT EQUAL: " + joinNames(differing) + "; see ssyncdctl files status";

@@ -60,7 +60,9 @@ final class DaemonCdsTrainingRun {
       start(member, ports);
     }
     List<CompletableFuture<Integer>> exitCodes =
-        daemons.stream().map(daemon -> CompletableFuture.supplyAsync(() -> run(daemon))).toList();
+        daemons.stream()
+            .map(daemon -> CompletableFuture.supplyAsync(() -> runDaemon(daemon)))
+            .toList();
     boolean leaderElected = awaitLeader();
     if (leaderElected) {
       pounds.forEach(pound -> pound.generateTraffic(CLIENTS, "client-"));
@@ -114,7 +116,7 @@ final class DaemonCdsTrainingRun {
             settings, FilePermissionMonitor.forDaemon(settings, file)));
   }
 
-  private static int run(DaemonRunner daemon) {
+  private static int runDaemon(DaemonRunner daemon) {
     try {
       return daemon.run();
     } catch (IOException | LogRefusedException | InterruptedException e) {

@@ -122,7 +122,7 @@ final class DaemonRunner {
     ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
     try (HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
-        SyncNode node = SyncNodeFactory.create(settings, optionalServices.services());
+        SyncNode node = SyncNodeFactory.create(settings, optionalServices.clusterServices());
         LegacyCompatibility legacy = new LegacyCompatibility(settings, node);
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
@@ -133,7 +133,7 @@ final class DaemonRunner {
       node.show(files);
       systemd.setStatusSupplier(() -> SystemdNotifier.Report.starting("Replaying the Raft log"));
       node.start();
-      for (OptionalService part : optionalServices.all()) {
+      for (OptionalService part : optionalServices.configuredServices()) {
         node.show(part);
         if (part instanceof FileSetServicePart sets) {
           registerFileSetReloads(reload, sets);
@@ -281,8 +281,10 @@ final class DaemonRunner {
       List<MultiCollector> collectors = new ArrayList<>();
       collectors.add(new HooksCollector(hooks::counts));
       collectors.add(new StandbySyncCollector(node::followed));
-      collectors.add(legacy.collector());
-      optionalServices.all().forEach(part -> collectors.add(part.metricsCollector()));
+      collectors.add(legacy.createMetricsCollector());
+      optionalServices
+          .configuredServices()
+          .forEach(part -> collectors.add(part.metricsCollector()));
       MetricsServer server =
           new MetricsServer(
               listen,

@@ -67,7 +67,7 @@ final class DiskSpaceWait {
         String.format(
             "Waiting for free disk space: %s. This member stays out of the cluster, and rejoins"
                 + " automatically when %d MiB are free.",
-            space.describe(bytes), restartThresholdBytes / (1024 * 1024) + 1);
+            space.describeFreeAndRequiredSpace(bytes), restartThresholdBytes / (1024 * 1024) + 1);
     return bytes < restartThresholdBytes;
   }
 
@@ -103,13 +103,13 @@ final class DiskSpaceWait {
       boolean keepWaiting = mustKeepWaiting();
       log.error("{}", statusMessage);
       socket.start();
-      while (keepWaiting && !awaitStopBriefly(stopRequest)) {
+      while (keepWaiting && !awaitStopRequestForOnePollInterval(stopRequest)) {
         keepWaiting = mustKeepWaiting();
       }
     }
   }
 
-  private static boolean awaitStopBriefly(CompletableFuture<Integer> stopRequest)
+  private static boolean awaitStopRequestForOnePollInterval(CompletableFuture<Integer> stopRequest)
       throws InterruptedException {
     try {
       Integer unused = stopRequest.get(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);

@@ -62,7 +62,7 @@ final class FilePermissionMonitor implements StatusPart {
   private FilePermissionMonitor(Settings settings, @Nullable Path config, Path... ownedByDaemon) {
     this.settings = settings;
     this.config = config;
-    this.latestWarnings = scan(ownedByDaemon);
+    this.latestWarnings = findFilesWritableByOthers(ownedByDaemon);
   }
 
   /** Returns the configuration file, or null if there is none. */
@@ -95,7 +95,7 @@ final class FilePermissionMonitor implements StatusPart {
 
   private void rescan() {
     List<Warning> before = latestWarnings;
-    latestWarnings = scan();
+    latestWarnings = findFilesWritableByOthers();
     latestWarnings.stream()
         .filter(now -> !before.contains(now))
         .forEach(now -> log.warn("{}", now.text()));
@@ -104,7 +104,7 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /** Returns one warning for each file or directory that other users can modify. */
-  private List<Warning> scan(Path... owned) {
+  private List<Warning> findFilesWritableByOthers(Path... owned) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();
     filesToCheck()
         .forEach(
@@ -146,7 +146,7 @@ final class FilePermissionMonitor implements StatusPart {
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.ca", tls.ca()));
     if (!cluster.self().witness()) {
-      addBalancerFiles(files);
+      addFilesUsedOnlyByLoadBalancers(files);
     }
     return files;
   }
@@ -157,7 +157,7 @@ final class FilePermissionMonitor implements StatusPart {
     set.reload().stream().limit(1).forEach(program -> files.put(name + ".reload", program));
   }
 
-  private void addBalancerFiles(Map<String, Object> files) {
+  private void addFilesUsedOnlyByLoadBalancers(Map<String, Object> files) {
     settings.kinds().forEach(kind -> files.putAll(kind.files()));
     NodeConfig.Promotion promotion = settings.node().promotion();
     promotion

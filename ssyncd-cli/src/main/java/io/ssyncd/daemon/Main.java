@@ -192,7 +192,7 @@ public final class Main implements Callable<Integer> {
   }
 
   private int runInPairMode() throws InterruptedException {
-    if (background && !BackgroundLauncher.isDaemon()) {
+    if (background && !BackgroundLauncher.isBackgroundDaemonProcess()) {
       return startInBackground(pair.socket(), pair.isMaster());
     }
     try {
@@ -224,7 +224,7 @@ public final class Main implements Callable<Integer> {
       printCheckResult(settings, file);
       return ExitCode.OK;
     }
-    return background && !BackgroundLauncher.isDaemon()
+    return background && !BackgroundLauncher.isBackgroundDaemonProcess()
         ? startInBackground(settings.control().socket(), /* awaitLeadership= */ false)
         : run(settings, file);
   }
@@ -238,7 +238,7 @@ public final class Main implements Callable<Integer> {
     SetupCheck setup = new SetupCheck(settings);
     boolean fine = true;
     for (Warning each :
-        warnings(
+        collectStartupWarnings(
             settings, FilePermissionMonitor.forConfigCheck(settings, file), setup.warnings())) {
       boolean note = WarningCatalogue.NOT_CHECKED.matches(each);
       printError((note ? "note: " : "warning: ") + each.text());
@@ -254,7 +254,7 @@ public final class Main implements Callable<Integer> {
     return new BackgroundLauncher(socket, logFile, awaitLeadership, System.err).start(args);
   }
 
-  private static List<Warning> warnings(
+  private static List<Warning> collectStartupWarnings(
       Settings settings, FilePermissionMonitor files, List<Warning> setup) {
     return Stream.of(settings.warnings(), files.warnings(), setup).flatMap(List::stream).toList();
   }
@@ -264,9 +264,9 @@ public final class Main implements Callable<Integer> {
     // Skip the check of the settings against this host in pair mode (two members without a
     // configuration file), because that mode takes its addresses from the host's own interfaces.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
-    for (Warning warning : warnings(settings, files, setup)) {
+    for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
-      if (BackgroundLauncher.isDaemon()) {
+      if (BackgroundLauncher.isBackgroundDaemonProcess()) {
         printError("ssyncd: warning: " + warning.text());
       }
     }
@@ -285,7 +285,7 @@ public final class Main implements Callable<Integer> {
 
   private static int reportStartFailure(int exit, String reason) {
     log().error("{}", reason);
-    if (BackgroundLauncher.isDaemon()) {
+    if (BackgroundLauncher.isBackgroundDaemonProcess()) {
       // With "ssyncd -d", also write the reason to standard error, which the launching process
       // shows to the operator.
       printError("ssyncd: " + reason);

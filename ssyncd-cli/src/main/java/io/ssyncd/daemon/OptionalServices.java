@@ -37,11 +37,11 @@ final class OptionalServices implements AutoCloseable {
   }
 
   /** Returns the services to pass to the {@link io.ssyncd.node.SyncNode} constructor. */
-  List<ClusterService> services() {
+  List<ClusterService> clusterServices() {
     return List.copyOf(services);
   }
 
-  List<OptionalService> all() {
+  List<OptionalService> configuredServices() {
     return List.copyOf(parts);
   }
 

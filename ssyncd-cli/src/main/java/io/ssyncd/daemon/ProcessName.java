@@ -63,7 +63,8 @@ public final class ProcessName {
    */
   static @Nullable Process startMarkerProcessIfNeeded(String kernelRelease, Path link) {
     Matcher release = RELEASE.matcher(kernelRelease);
-    if (!release.lookingAt() || kernelReportsRenames(release.group(1), release.group(2))) {
+    if (!release.lookingAt()
+        || kernelNotifiesOfProcessRenames(release.group(1), release.group(2))) {
       return null;
     }
     try {
@@ -91,7 +92,7 @@ public final class ProcessName {
     }
   }
 
-  private static boolean kernelReportsRenames(String major, String minor) {
+  private static boolean kernelNotifiesOfProcessRenames(String major, String minor) {
     int version = Integer.parseInt(major);
     return version > 5 || version == 5 && Integer.parseInt(minor) >= 15;
   }

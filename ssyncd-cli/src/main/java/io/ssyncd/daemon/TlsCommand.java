@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
 @Command(
     name = "tls",
     mixinStandardHelpOptions = true,
-    subcommands = {TlsCommand.Init.class, TlsCommand.Member.class},
+    subcommands = {TlsCommand.InitSubcommand.class, TlsCommand.MemberSubcommand.class},
     description = {
       "Creates the TLS certificates with which members authenticate each other. Existing files are"
           + " never overwritten.",
@@ -61,7 +61,7 @@ final class TlsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       sortOptions = false,
       description = "Creates a CA for a cluster and a certificate for each member.")
-  static final class Init implements Callable<Integer> {
+  static final class InitSubcommand implements Callable<Integer> {
     @Option(
         names = "--cluster",
         required = true,
@@ -119,7 +119,7 @@ final class TlsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       sortOptions = false,
       description = "Creates a certificate for a new member, or renews a member's certificate.")
-  static final class Member implements Callable<Integer> {
+  static final class MemberSubcommand implements Callable<Integer> {
     @Parameters(
         paramLabel = "NAME",
         arity = "1..*",

@@ -83,7 +83,7 @@ public final class Demo {
     for (String name : members.keySet()) {
       nodes.add(DemoNode.start(name, members, farm, poundCfg, directory.resolve(name)));
     }
-    Optional<DemoNode> first = await(() -> findActiveLeader(nodes));
+    Optional<DemoNode> first = pollUntilPresent(() -> findActiveLeader(nodes));
     if (first.isEmpty()) {
       out.println(
           "No leader was elected within "
@@ -128,7 +128,7 @@ public final class Demo {
     leader.crash();
     out.printf("%nKilled the leader %s and its Pound.%n", leader.name());
 
-    Optional<DemoNode> next = await(() -> findActiveLeader(others));
+    Optional<DemoNode> next = pollUntilPresent(() -> findActiveLeader(others));
     if (next.isEmpty()) {
       out.println("No new leader was elected within " + ELECTION_WAIT.toSeconds() + " s.");
       return 1;
@@ -187,7 +187,8 @@ public final class Demo {
     return nodes.stream().filter(DemoNode::isIngesting).findFirst();
   }
 
-  private static <T> Optional<T> await(Supplier<Optional<T>> probe) throws InterruptedException {
+  private static <T> Optional<T> pollUntilPresent(Supplier<Optional<T>> probe)
+      throws InterruptedException {
     long end = System.nanoTime() + ELECTION_WAIT.toNanos();
     Optional<T> found = probe.get();
     while (found.isEmpty() && System.nanoTime() < end) {

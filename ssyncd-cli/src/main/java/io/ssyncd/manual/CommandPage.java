@@ -31,11 +31,11 @@ final class CommandPage {
   }
 
   /** Appends the options that all subcommands inherit. */
-  CommandPage globalOptions(CommandSpec command) {
-    return options(command.options());
+  CommandPage appendGlobalOptions(CommandSpec command) {
+    return appendOptions(command.options());
   }
 
-  CommandPage options(List<OptionSpec> options) {
+  CommandPage appendOptions(List<OptionSpec> options) {
     options.forEach(this::appendOption);
     return this;
   }
@@ -50,13 +50,13 @@ final class CommandPage {
       line.getSubcommands().values().forEach(this::appendCommand);
       return this;
     }
-    page.term(synopsis(command));
+    page.appendDefinitionTerm(synopsis(command));
     String[] description = command.usageMessage().description();
     for (int i = 0; i < description.length; i++) {
       if (i == 0) {
-        page.text(description[i]);
+        page.appendText(description[i]);
       } else {
-        page.indentedParagraph(description[i]);
+        page.appendIndentedParagraph(description[i]);
       }
     }
     visibleOwnArguments(command).forEach(this::appendArgument);
@@ -70,24 +70,24 @@ final class CommandPage {
     StringBuilder text = new StringBuilder();
     for (String line : command.usageMessage().footer()) {
       if (line.startsWith(EXAMPLE_INDENT)) {
-        flush(text);
+        appendBufferedParagraph(text);
         verbatim.addAll(wrapExample(line.substring(EXAMPLE_INDENT.length())));
       } else {
         if (!verbatim.isEmpty()) {
-          page.verbatim(verbatim);
+          page.appendPreformattedBlock(verbatim);
           verbatim.clear();
         }
         if (line.isBlank()) {
-          flush(text);
+          appendBufferedParagraph(text);
         } else {
           text.append(text.isEmpty() ? "" : " ").append(line);
         }
       }
     }
     if (!verbatim.isEmpty()) {
-      page.verbatim(verbatim);
+      page.appendPreformattedBlock(verbatim);
     }
-    flush(text);
+    appendBufferedParagraph(text);
     return this;
   }
 
@@ -99,19 +99,19 @@ final class CommandPage {
         : List.of(line);
   }
 
-  private void flush(StringBuilder text) {
-    page.indentedParagraph(text.toString());
+  private void appendBufferedParagraph(StringBuilder text) {
+    page.appendIndentedParagraph(text.toString());
     text.setLength(0);
   }
 
   private void appendOption(OptionSpec option) {
-    page.term(formatOptionNames(option)).text(description(option));
+    page.appendDefinitionTerm(formatOptionNames(option)).appendText(formatDescription(option));
   }
 
   private void appendArgument(ArgSpec argument) {
     String name =
         argument instanceof OptionSpec option ? formatOptionNames(option) : argument.paramLabel();
-    page.indentedParagraph(name + ": " + description(argument));
+    page.appendIndentedParagraph(name + ": " + formatDescription(argument));
   }
 
   private static List<ArgSpec> visibleOwnArguments(CommandSpec command) {
@@ -149,7 +149,7 @@ final class CommandPage {
     return option.arity().max() > 0 ? names + " " + option.paramLabel() : names;
   }
 
-  private static String description(ArgSpec argument) {
+  private static String formatDescription(ArgSpec argument) {
     String text = String.join(" ", argument.description()).replace("%%", "%");
     String fallback = argument.defaultValue();
     return text.replace(

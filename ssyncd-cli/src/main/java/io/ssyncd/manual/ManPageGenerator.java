@@ -70,23 +70,25 @@ public final class ManPageGenerator {
 
   private String renderSsyncdctlPage(CommandLine line) {
     TroffWriter page = new TroffWriter("ssyncdctl", 1, date, version);
-    page.section("NAME").text("ssyncdctl - inspect and control the ssyncd on this host");
-    page.section("SYNOPSIS").text("ssyncdctl [--socket PATH] [-o text|json] COMMAND [ARGUMENT...]");
-    page.section("DESCRIPTION");
-    page.text(
+    page.appendSectionHeading("NAME")
+        .appendText("ssyncdctl - inspect and control the ssyncd on this host");
+    page.appendSectionHeading("SYNOPSIS")
+        .appendText("ssyncdctl [--socket PATH] [-o text|json] COMMAND [ARGUMENT...]");
+    page.appendSectionHeading("DESCRIPTION");
+    page.appendText(
         "Sends a command to the ssyncd on this host through its control socket, and prints the"
             + " response. Errors and progress reports go to standard error. In a terminal,"
             + " destructive commands ask for confirmation. ssyncdctl COMMAND --help describes a"
             + " single command.");
     CommandPage commands = new CommandPage(page);
-    page.section("OPTIONS");
-    commands.globalOptions(line.getCommandSpec());
-    page.section("COMMANDS");
+    page.appendSectionHeading("OPTIONS");
+    commands.appendGlobalOptions(line.getCommandSpec());
+    page.appendSectionHeading("COMMANDS");
     Map<String, CommandLine> subcommands = CommandPage.subcommandsByName(line);
     io.ssyncd.ctl.Main.commandNamesByHeading()
         .forEach(
             (words, names) -> {
-              page.subsection(words);
+              page.appendSubsectionHeading(words);
               for (String name : names) {
                 CommandLine subcommand = subcommands.get(name);
                 if (subcommand != null) {
@@ -94,79 +96,85 @@ public final class ManPageGenerator {
                 }
               }
             });
-    page.section("EXAMPLES AND EXIT STATUS");
-    page.text("Further examples are listed under each command above.");
+    page.appendSectionHeading("EXAMPLES AND EXIT STATUS");
+    page.appendText("Further examples are listed under each command above.");
     commands.appendFooter(line.getCommandSpec());
-    page.section("ENVIRONMENT");
+    page.appendSectionHeading("ENVIRONMENT");
     for (int i = 0; i < ENVIRONMENT.size(); i += 2) {
-      page.term(ENVIRONMENT.get(i)).text(ENVIRONMENT.get(i + 1));
+      page.appendDefinitionTerm(ENVIRONMENT.get(i)).appendText(ENVIRONMENT.get(i + 1));
     }
-    page.section("FILES");
-    page.term("/run/ssyncd/ssyncd.sock").text("The control socket.");
-    return page.section("SEE ALSO").text("ssyncd(8), ssyncd.conf(5)").toString();
+    page.appendSectionHeading("FILES");
+    page.appendDefinitionTerm("/run/ssyncd/ssyncd.sock").appendText("The control socket.");
+    return page.appendSectionHeading("SEE ALSO").appendText("ssyncd(8), ssyncd.conf(5)").toString();
   }
 
   private String renderDaemonPage(CommandLine line) {
     TroffWriter page = new TroffWriter("ssyncd", 8, date, version);
-    page.section("NAME").text("ssyncd - replicate sticky sessions between load balancers");
-    page.section("SYNOPSIS").text("ssyncd [OPTION...]");
-    page.paragraph("ssyncd COMMAND [ARGUMENT...]");
-    page.section("DESCRIPTION");
-    page.text(
+    page.appendSectionHeading("NAME")
+        .appendText("ssyncd - replicate sticky sessions between load balancers");
+    page.appendSectionHeading("SYNOPSIS").appendText("ssyncd [OPTION...]");
+    page.appendParagraph("ssyncd COMMAND [ARGUMENT...]");
+    page.appendSectionHeading("DESCRIPTION");
+    page.appendText(
         "ssyncd replicates sticky sessions between load balancers through a Raft log. It supports"
             + " Pound's HTTP sessions, xt_recent tables and nftables maps. The leader reads new"
             + " sessions from its Pound and kernel. The other balancers write those sessions to"
             + " their own Pound and kernel, so that clients keep their backends after a failover."
             + " ssyncd can also replicate directories (file sets) and ZFS or btrfs datasets.");
-    page.paragraph(
+    page.appendParagraph(
         "By default, the daemon runs in the foreground and logs to standard error. Use ssyncdctl(1)"
             + " to inspect and control it.");
     CommandPage commands = new CommandPage(page);
-    page.section("OPTIONS");
-    commands.options(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
-    page.section("PAIR MODE OPTIONS");
-    page.text(
+    page.appendSectionHeading("OPTIONS");
+    commands.appendOptions(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
+    page.appendSectionHeading("PAIR MODE OPTIONS");
+    page.appendText(
         "Pair mode runs two members without a configuration file, and accepts the flags of the C++"
             + " ssyncd.");
-    commands.options(io.ssyncd.daemon.Main.pairOptions(line.getCommandSpec()));
-    page.section("COMMANDS");
+    commands.appendOptions(io.ssyncd.daemon.Main.pairOptions(line.getCommandSpec()));
+    page.appendSectionHeading("COMMANDS");
     line.getSubcommands().values().forEach(commands::appendCommand);
-    page.section("EXAMPLES AND EXIT STATUS");
-    page.text("The following examples show the usual ways to start ssyncd.");
+    page.appendSectionHeading("EXAMPLES AND EXIT STATUS");
+    page.appendText("The following examples show the usual ways to start ssyncd.");
     commands.appendFooter(line.getCommandSpec());
-    page.section("FILES");
-    page.term("/etc/ssyncd/ssyncd.conf").text("The configuration file; see ssyncd.conf(5).");
-    page.term("/var/lib/ssyncd")
-        .text(
+    page.appendSectionHeading("FILES");
+    page.appendDefinitionTerm("/etc/ssyncd/ssyncd.conf")
+        .appendText("The configuration file; see ssyncd.conf(5).");
+    page.appendDefinitionTerm("/var/lib/ssyncd")
+        .appendText(
             "The Raft log and its snapshots. They contain session keys, so only the daemon's user"
                 + " can read them.");
-    page.term("/run/ssyncd/ssyncd.sock").text("The control socket.");
-    return page.section("SEE ALSO").text("ssyncdctl(1), ssyncd.conf(5)").toString();
+    page.appendDefinitionTerm("/run/ssyncd/ssyncd.sock").appendText("The control socket.");
+    return page.appendSectionHeading("SEE ALSO")
+        .appendText("ssyncdctl(1), ssyncd.conf(5)")
+        .toString();
   }
 
   private String renderConfigPage() {
     TroffWriter page = new TroffWriter("ssyncd.conf", 5, date, version);
-    page.section("NAME").text("ssyncd.conf - configuration file of ssyncd");
-    page.section("DESCRIPTION");
-    page.text("This page describes every key of the configuration file of ssyncd(8).");
-    ConfigurationPage.INTRODUCTION.forEach(text -> page.paragraph(text.replace("`", "")));
-    page.section("EXAMPLE").text(ConfigurationPage.EXAMPLE_TITLE);
-    page.verbatim(ConfigurationPage.EXAMPLE.lines().toList());
-    page.section("KEYS");
+    page.appendSectionHeading("NAME").appendText("ssyncd.conf - configuration file of ssyncd");
+    page.appendSectionHeading("DESCRIPTION");
+    page.appendText("This page describes every key of the configuration file of ssyncd(8).");
+    ConfigurationPage.INTRODUCTION.forEach(text -> page.appendParagraph(text.replace("`", "")));
+    page.appendSectionHeading("EXAMPLE").appendText(ConfigurationPage.EXAMPLE_TITLE);
+    page.appendPreformattedBlock(ConfigurationPage.EXAMPLE.lines().toList());
+    page.appendSectionHeading("KEYS");
     String before = "";
     for (Setting setting : SettingsReference.all()) {
       String group = setting.section();
       if (!group.equals(before)) {
-        page.subsection(group);
+        page.appendSubsectionHeading(group);
         before = group;
       }
-      page.term(setting.path())
-          .text(setting.meaning())
-          .indentedParagraph(setting.describeTypeAndDefault());
-      page.text(
+      page.appendDefinitionTerm(setting.path())
+          .appendText(setting.meaning())
+          .appendIndentedParagraph(setting.describeTypeAndDefault());
+      page.appendText(
           setting.isReloadable() ? "Applied by ssyncdctl reload." : "A change needs a restart.");
     }
-    page.section("FILES").term("/etc/ssyncd/ssyncd.conf").text("The default configuration file.");
-    return page.section("SEE ALSO").text("ssyncd(8), ssyncdctl(1)").toString();
+    page.appendSectionHeading("FILES")
+        .appendDefinitionTerm("/etc/ssyncd/ssyncd.conf")
+        .appendText("The default configuration file.");
+    return page.appendSectionHeading("SEE ALSO").appendText("ssyncd(8), ssyncdctl(1)").toString();
   }
 }

@@ -12,27 +12,28 @@ final class TroffWriter {
    * @param date the build date, as YYYY-MM-DD
    */
   TroffWriter(String name, int section, String date, String version) {
-    macro("TH", name.toUpperCase(java.util.Locale.ROOT), Integer.toString(section), date, version);
+    appendMacro(
+        "TH", name.toUpperCase(java.util.Locale.ROOT), Integer.toString(section), date, version);
   }
 
   /** Appends a section heading. */
-  TroffWriter section(String title) {
-    return macro("SH", title);
+  TroffWriter appendSectionHeading(String title) {
+    return appendMacro("SH", title);
   }
 
   /** Appends a subsection heading. */
-  TroffWriter subsection(String title) {
-    return macro("SS", title);
+  TroffWriter appendSubsectionHeading(String title) {
+    return appendMacro("SS", title);
   }
 
   /** Appends a paragraph, unless the text is blank. */
-  TroffWriter paragraph(String text) {
-    return text.isBlank() ? this : macro("PP").text(text);
+  TroffWriter appendParagraph(String text) {
+    return text.isBlank() ? this : appendMacro("PP").appendText(text);
   }
 
   /** Appends a bold term. The text appended next becomes its indented definition. */
-  TroffWriter term(String term) {
-    macro("TP");
+  TroffWriter appendDefinitionTerm(String term) {
+    appendMacro("TP");
     out.append("\\fB").append(escape(term)).append("\\fR\n");
     return this;
   }
@@ -40,28 +41,28 @@ final class TroffWriter {
   /**
    * Appends a paragraph with the same indentation as the previous one, unless the text is blank.
    */
-  TroffWriter indentedParagraph(String text) {
-    return text.isBlank() ? this : macro("IP").text(text);
+  TroffWriter appendIndentedParagraph(String text) {
+    return text.isBlank() ? this : appendMacro("IP").appendText(text);
   }
 
   /** Appends the lines as a preformatted example block. */
-  TroffWriter verbatim(List<String> lines) {
-    macro("IP").macro("EX");
+  TroffWriter appendPreformattedBlock(List<String> lines) {
+    appendMacro("IP").appendMacro("EX");
     for (String line : lines) {
-      text(line);
+      appendText(line);
     }
-    return macro("EE");
+    return appendMacro("EE");
   }
 
   /** Appends text to the current paragraph. */
-  TroffWriter text(String text) {
+  TroffWriter appendText(String text) {
     String escaped = escape(text);
     boolean control = escaped.startsWith(".") || escaped.startsWith("'");
     out.append(control ? "\\&" : "").append(escaped).append('\n');
     return this;
   }
 
-  private TroffWriter macro(String name, String... arguments) {
+  private TroffWriter appendMacro(String name, String... arguments) {
     out.append('.').append(name);
     for (String argument : arguments) {
       out.append(" \"")

@@ -66,7 +66,9 @@ final class ZshCompletion {
       List<String> others = new ArrayList<>();
       Collections.addAll(others, option.names());
       String argument =
-          option.arity().max() > 0 ? ":" + label(option) + ":" + completionAction(option) : "";
+          option.arity().max() > 0
+              ? ":" + escapedParameterLabel(option) + ":" + completionAction(option)
+              : "";
       out.append(" \\\n    ")
           .append(
               shellQuote(
@@ -85,11 +87,11 @@ final class ZshCompletion {
     String where = parameter.arity().max() > 1 ? "*" : parameter.required() ? "" : ":";
     String spec =
         where.equals("*")
-            ? "*:" + label(parameter) + ":" + completionAction(parameter)
+            ? "*:" + escapedParameterLabel(parameter) + ":" + completionAction(parameter)
             : (parameter.index().min() + 1)
                 + where
                 + ":"
-                + label(parameter)
+                + escapedParameterLabel(parameter)
                 + ":"
                 + completionAction(parameter);
     out.append(" \\\n    ").append(shellQuote(spec));
@@ -107,7 +109,7 @@ final class ZshCompletion {
     return label.matches("FILE|PATH") ? "_files" : label.equals("DIR") ? "_files -/" : " ";
   }
 
-  private static String label(ArgSpec argument) {
+  private static String escapedParameterLabel(ArgSpec argument) {
     return argument.paramLabel().replace(":", "\\:");
   }
 

@@ -138,7 +138,7 @@ class HelpTest {
   }
 
   @Test
-  void theHelpCommandPrintsWhatTheHelpOptionPrints() {
+  void helpCommandAndHelpOptionPrintTheSameText() {
     for (String command : List.of("", "status", "files", "files write")) {
       out.reset();
       run((command + " --help").strip().split(" "));
@@ -150,7 +150,7 @@ class HelpTest {
   }
 
   @Test
-  void helpForAnUnknownCommandSuggestsOne() {
+  void helpForUnknownCommandSuggestsSimilarCommand() {
     assertThat(run("help", "files", "wirte")).isEqualTo(ExitCode.USAGE);
     assertThat(err()).contains("wirte", "did you mean write?");
   }

@@ -50,7 +50,7 @@ class OptionalServicesTest {
               "test");
       try (HookRunner hooks = new HookRunner(settings.hooks(), "a", "prod");
           OptionalServices parts = new OptionalServices(settings, hooks)) {
-        assertThat(parts.services()).isEmpty();
+        assertThat(parts.clusterServices()).isEmpty();
         assertThat(parts.statusSections()).isEmpty();
         assertThat(parts.extraHandoverTime()).isZero();
         assertThat(parts.controlHandlers()).containsKeys("data-status", "files-status");

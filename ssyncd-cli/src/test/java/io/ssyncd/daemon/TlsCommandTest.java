@@ -17,7 +17,7 @@ class TlsCommandTest {
   private record Progress(String text, List<String> files) {}
 
   @Test
-  void initAndMemberReportEachCertificateBeforeCreatingIt(@TempDir Path dir) {
+  void tlsSubcommandsPrintProgressBeforeCreatingEachCertificate(@TempDir Path dir) {
     assertThat(run(dir, "init", "--cluster=prod", "--member=lb1", "--member=lb2", "--dir=" + dir))
         .satisfiesExactly(
             step -> assertStep(step, "CA of cluster prod"),

@@ -18,7 +18,7 @@ class ConfigurationPageTest {
   }
 
   @Test
-  void theExampleIsValid() throws Exception {
+  void exampleInConfigurationReferenceIsValid() throws Exception {
     // The example's certificates do not exist on the build host.
     String withoutTls =
         ConfigurationPage.EXAMPLE.replaceFirst("tls \\{[^}]*}", "tls.enabled = false");

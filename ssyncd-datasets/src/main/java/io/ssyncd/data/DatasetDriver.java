@@ -46,7 +46,7 @@ public interface DatasetDriver {
    * Makes the data at the live location the replicated dataset, superseding any existing replica.
    * Returns the dataset's ID.
    */
-  String adopt(long epoch) throws IOException;
+  String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
 
   /**
    * Cheaply checks whether the live dataset may have changed since a snapshot. The result may lag

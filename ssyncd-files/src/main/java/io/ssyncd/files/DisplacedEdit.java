@@ -8,8 +8,8 @@ package io.ssyncd.files;
  * @param copy the path of the conflict copy, relative to that directory; empty for an undone change
  * @param base the version that the directory held before, or 0 for none
  * @param version the version that overwrote the edit
- * @param undone the {@link UndoneChanges#describeState} that the user had given the path; empty if
- *     there is a copy
+ * @param undone the {@link UndoneChanges#describeOwnerAndMode} that the user had given the path;
+ *     empty if there is a copy
  */
 public record DisplacedEdit(
     String path, String copy, Cause cause, long base, long version, String undone) {
@@ -56,7 +56,7 @@ public record DisplacedEdit(
   }
 
   /** Returns the cause as a clause that can follow "because" in a message. */
-  public String reason() {
+  public String describeCause() {
     return cause.format.replace("%d", Long.toString(version));
   }
 }

@@ -30,7 +30,7 @@ public final class EditHistory {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
     historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
-    historyByPath.forEach((path, seen) -> forgetUpTo(base, path, seen));
+    historyByPath.forEach((path, seen) -> discardHistoryUpToBaseContent(base, path, seen));
     for (TreeEntry entry : local.values()) {
       if (ThreeWayMerge.hasSameContent(entry, base.get(entry.path()))) {
         historyByPath.remove(entry.path());
@@ -50,7 +50,8 @@ public final class EditHistory {
    * (base) version has. If a later version reverts the file to one of the discarded contents, that
    * then counts as a new change.
    */
-  private static void forgetUpTo(Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
+  private static void discardHistoryUpToBaseContent(
+      Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
     for (int at = seen.size() - 1; at >= 0; at--) {
       if (ThreeWayMerge.hasSameContent(seen.get(at), base.get(path))) {
         seen.subList(0, at + 1).clear();

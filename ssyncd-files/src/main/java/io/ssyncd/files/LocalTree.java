@@ -64,12 +64,12 @@ public interface LocalTree extends AutoCloseable {
    * Returns the paths whose local changes the last call of {@link #prepareForPublishing(Manifest,
    * boolean)} left out of the new version.
    */
-  default List<WithheldPath> omittedPaths() {
+  default List<WithheldPath> pathsOmittedFromLastPublish() {
     return List.of();
   }
 
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
-  Manifest read() throws IOException, RefusedException;
+  Manifest readCurrentManifest() throws IOException, RefusedException;
 
   /** Scans the live directory and returns its manifest. */
   Manifest scan(ScanDepth depth) throws IOException, RefusedException;
@@ -106,7 +106,7 @@ public interface LocalTree extends AutoCloseable {
    * Returns the manifest of the installed version. Also copies that version's file contents back
    * into the blob store, as far as the live directory still has them.
    */
-  Manifest storeLiveVersion() throws IOException, RefusedException;
+  Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException;
 
   /**
    * Writes a version to a staging directory, and runs the check command as if it were at the live
@@ -192,7 +192,7 @@ public interface LocalTree extends AutoCloseable {
   void markPublished(long version, Manifest ours) throws IOException;
 
   /** Discards a staged version. */
-  void unstage(long version) throws IOException;
+  void discardStagedVersion(long version) throws IOException;
 
   /**
    * Runs the reload command, so that the service reads the live directory.
@@ -200,7 +200,7 @@ public interface LocalTree extends AutoCloseable {
    * @throws EditsRefusedException if the directory has local edits and fails the check command with
    *     them
    */
-  void reload() throws IOException, RefusedException;
+  void reloadService() throws IOException, RefusedException;
 
   /**
    * Returns the number of the installed version. It is 0 if there is none, or if an installation

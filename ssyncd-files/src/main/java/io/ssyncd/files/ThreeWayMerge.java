@@ -46,7 +46,9 @@ public final class ThreeWayMerge {
     for (TreeEntry entry : incoming.values()) {
       if (!hasSameContent(entry, base.get(entry.path()))
           && hasSameContent(entry, merged.get(entry.path()))) {
-        for (String at = TreeRules.parent(entry.path()); !at.isEmpty(); at = TreeRules.parent(at)) {
+        for (String at = TreeRules.parentPath(entry.path());
+            !at.isEmpty();
+            at = TreeRules.parentPath(at)) {
           if (!isDirectory(merged.get(at))) {
             merged.put(at, Objects.requireNonNull(incoming.get(at)));
           }
@@ -59,7 +61,7 @@ public final class ThreeWayMerge {
       if (isBelowFile(path, merged)) {
         merged.remove(path);
       } else {
-        for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+        for (String at = TreeRules.parentPath(path); !at.isEmpty(); at = TreeRules.parentPath(at)) {
           merged.computeIfAbsent(at, up -> local.getOrDefault(up, incoming.get(up)));
         }
       }
@@ -85,7 +87,7 @@ public final class ThreeWayMerge {
       // equal, use the incoming mode without the group and other permissions that the local file
       // lacks. If the contents differ, the content that wins keeps its own mode.
       return hasSameContent(local, incoming)
-          ? withAccess(content, incoming, GROUP_AND_OTHERS & ~local.mode())
+          ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
     // Take owner, group and mode together from either the local or the incoming entry, because a
@@ -95,7 +97,7 @@ public final class ThreeWayMerge {
     TreeEntry access =
         accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;
     int revoked = GROUP_AND_OTHERS & base.mode() & ~(local.mode() & incoming.mode());
-    return withAccess(content, access, revoked);
+    return withOwnerAndModeOf(content, access, revoked);
   }
 
   /**
@@ -105,7 +107,7 @@ public final class ThreeWayMerge {
    * @param revoked the permission bits to clear, because the local or the incoming change has
    *     removed them
    */
-  private static TreeEntry withAccess(TreeEntry content, TreeEntry access, int revoked) {
+  private static TreeEntry withOwnerAndModeOf(TreeEntry content, TreeEntry access, int revoked) {
     return new TreeEntry(
         content.path(),
         content.type(),
@@ -142,7 +144,7 @@ public final class ThreeWayMerge {
   }
 
   private static boolean isBelowFile(String path, Map<String, TreeEntry> entries) {
-    for (String at = TreeRules.parent(path); !at.isEmpty(); at = TreeRules.parent(at)) {
+    for (String at = TreeRules.parentPath(path); !at.isEmpty(); at = TreeRules.parentPath(at)) {
       if (entries.containsKey(at) && !isDirectory(entries.get(at))) {
         return true;
       }

@@ -52,8 +52,10 @@ public final class TreeRules {
     for (TreeEntry entry : entries) {
       String path = entry.path();
       checkPath(path);
-      require(Manifest.comparePaths(before, path) < 0, path, "is out of order in the file list");
-      require(directories.contains(parent(path)), path, "has no parent directory in the file list");
+      requireSafeEntry(
+          Manifest.comparePaths(before, path) < 0, path, "is out of order in the file list");
+      requireSafeEntry(
+          directories.contains(parentPath(path)), path, "has no parent directory in the file list");
       before = path;
       checkEntry(entry);
       if (entry.type() == Type.DIRECTORY) {
@@ -74,17 +76,18 @@ public final class TreeRules {
   public static void checkTotals(String path, int files, int directories, long bytes)
       throws RefusedException {
     if (files > MAX_FILES) {
-      throw tooLarge(String.format(Locale.ROOT, "%,d files", MAX_FILES), path);
+      throw limitExceededException(String.format(Locale.ROOT, "%,d files", MAX_FILES), path);
     }
     if (directories > MAX_DIRECTORIES) {
-      throw tooLarge(String.format(Locale.ROOT, "%,d directories", MAX_DIRECTORIES), path);
+      throw limitExceededException(
+          String.format(Locale.ROOT, "%,d directories", MAX_DIRECTORIES), path);
     }
     if (bytes > MAX_TOTAL_BYTES) {
-      throw tooLarge(MAX_TOTAL_BYTES / MIB + " MiB", path);
+      throw limitExceededException(MAX_TOTAL_BYTES / MIB + " MiB", path);
     }
   }
 
-  private static RefusedException tooLarge(String limit, String path) {
+  private static RefusedException limitExceededException(String limit, String path) {
     return new RefusedException(
         Reason.BOUND,
         "the file set exceeds its limit of "
@@ -105,43 +108,44 @@ public final class TreeRules {
               + MAX_PATH_BYTES
               + " bytes");
     }
-    require(isPrintable(path), path, "is empty or contains a control character");
+    requireSafeEntry(isPrintable(path), path, "is empty or contains a control character");
     String[] parts = path.split("/", -1);
     if (parts.length > MAX_DEPTH) {
       throw new RefusedException(
           Reason.BOUND, path + " exceeds the limit of " + MAX_DEPTH + " directory levels");
     }
     for (String part : parts) {
-      require(
+      requireSafeEntry(
           !part.isEmpty() && !part.equals(".") && !part.equals(".."),
           path,
           "must be a relative path without empty, . or .. components");
-      require(!part.equals(METADATA_DIRECTORY), path, "uses a name that is reserved for ssyncd");
+      requireSafeEntry(
+          !part.equals(METADATA_DIRECTORY), path, "uses a name that is reserved for ssyncd");
     }
   }
 
   private static void checkEntry(TreeEntry entry) throws RefusedException {
     String path = entry.path();
     boolean file = entry.type() == Type.FILE;
-    require(
+    requireSafeEntry(
         (entry.mode() & ~PERMISSIONS) == 0,
         path,
         "has mode bits other than read, write and execute");
-    require(
+    requireSafeEntry(
         isValidAccountName(entry.owner()) && isValidAccountName(entry.group()),
         path,
         "has an invalid owner or group name");
-    require(
+    requireSafeEntry(
         file == (entry.hash() != null),
         path,
         "must have a content hash if and only if it is a regular file");
-    require(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
+    requireSafeEntry(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
     String target = entry.target();
-    require(
+    requireSafeEntry(
         (entry.type() == Type.LINK) == (target != null),
         path,
         "must have a link target if and only if it is a symbolic link");
-    require(
+    requireSafeEntry(
         target == null || isPrintable(target),
         path,
         "has a link target that is empty or contains a control character");
@@ -216,7 +220,7 @@ public final class TreeRules {
   }
 
   /** Returns the path of the parent directory, or an empty string for a top-level entry. */
-  public static String parent(String path) {
+  public static String parentPath(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
 
@@ -241,13 +245,14 @@ public final class TreeRules {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void require(boolean condition, String path, String text) throws RefusedException {
+  private static void requireSafeEntry(boolean condition, String path, String text)
+      throws RefusedException {
     if (!condition) {
-      throw new RefusedException(Reason.UNSAFE, printable(path) + " " + text);
+      throw new RefusedException(Reason.UNSAFE, replaceControlCharacters(path) + " " + text);
     }
   }
 
-  private static String printable(String path) {
+  private static String replaceControlCharacters(String path) {
     return path.isEmpty() ? "a path" : path.replaceAll("\\p{Cntrl}", "?");
   }
 }

@@ -32,18 +32,18 @@ public final class UndoneChanges {
       TreeEntry wanted = edited.get(now.path());
       if (wanted == null
           ? before != null && before.type() == now.type()
-          : losesAccessChange(before, wanted, now)) {
-        undone.put(now.path(), describeState(wanted));
+          : isOwnerOrModeChangeLost(before, wanted, now)) {
+        undone.put(now.path(), describeOwnerAndMode(wanted));
       }
     }
     // When a deleted file is restored, do not also report its restored parent directories.
     for (Map.Entry<String, String> each : Map.copyOf(undone).entrySet()) {
-      undone.remove(TreeRules.parent(each.getKey()), DELETED);
+      undone.remove(TreeRules.parentPath(each.getKey()), DELETED);
     }
     return undone;
   }
 
-  private static boolean losesAccessChange(
+  private static boolean isOwnerOrModeChangeLost(
       @Nullable TreeEntry before, TreeEntry wanted, TreeEntry now) {
     if (wanted.type() != now.type()) {
       return false;
@@ -68,17 +68,18 @@ public final class UndoneChanges {
    * Describes an entry by its mode and owner, or returns {@link #DELETED} for null. The text is
    * stored on disk, compared and shown to operators.
    */
-  public static String describeState(@Nullable TreeEntry entry) {
+  public static String describeOwnerAndMode(@Nullable TreeEntry entry) {
     return entry == null
         ? DELETED
-        : describeState(entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
+        : describeOwnerAndMode(
+            entry.type() == Type.LINK, entry.mode(), entry.owner(), entry.group());
   }
 
   /**
    * Describes an existing path by its mode and owner, in the format of {@link
-   * #describeState(TreeEntry)}.
+   * #describeOwnerAndMode(TreeEntry)}.
    */
-  public static String describeState(boolean link, int mode, String owner, String group) {
+  public static String describeOwnerAndMode(boolean link, int mode, String owner, String group) {
     return (link ? "" : String.format(Locale.ROOT, "mode %04o and ", mode))
         + "owner "
         + owner

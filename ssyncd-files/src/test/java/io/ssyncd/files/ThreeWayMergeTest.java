@@ -74,7 +74,8 @@ class ThreeWayMergeTest {
     "file here hides nothing,     d/ d/a=1,    d=1,            d/ d/a=1 b=1,   d=1 b=1",
     "directory here against edit, d=1,         d/ d/a=1,       d=2,            d=2",
   })
-  void mergesByPath(String name, String base, String local, String incoming, String expected) {
+  void mergesLocalAndIncomingChangesPerPath(
+      String name, String base, String local, String incoming, String expected) {
     assertThat(merge(base, local, incoming)).isEqualTo(tree(expected));
   }
 
@@ -87,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingContentFromBeforeBaseVersionIsAConflict() {
+  void incomingContentMatchingEditOlderThanBaseVersionIsAConflict() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");
@@ -95,7 +96,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void theHistoryOfAPathIsBounded() {
+  void editHistoryOfAPathDropsOldestEditBeyondLimit() {
     for (int step = 1; step <= EditHistory.MAX_HISTORY_PER_PATH + 1; step++) {
       observe("a=0", "a=" + step);
     }

@@ -125,7 +125,7 @@ class TreeRulesTest {
   }
 
   @Test
-  void aRefusalGivesAReadableLimitAndPointsToDatasets() {
+  void sizeLimitErrorStatesTheLimitAndLinksToTheDatasetGuide() {
     assertThatThrownBy(() -> TreeRules.validateEntries(List.of(files(TreeRules.MAX_FILES + 1, 1))))
         .hasMessageContainingAll("10,000 files", "docs/guides/datasets.md", "stopped at 010000");
     assertThatThrownBy(() -> TreeRules.validateEntries(List.of(files(7, TreeRules.MAX_FILE_BYTES))))

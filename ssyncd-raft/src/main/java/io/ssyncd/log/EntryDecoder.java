@@ -48,7 +48,7 @@ final class EntryDecoder {
       throw new UnsupportedEntryException("the log entry has format version " + version);
     }
     if (version == EntryCodec.VERSION_WITH_FORMS) {
-      forms = readForms();
+      forms = readFormatExtensions();
     }
     int type = reader.readU8("type");
     switch (type) {
@@ -75,7 +75,7 @@ final class EntryDecoder {
    * Reads the format extensions listed in the entry's header. An unknown record kind throws {@link
    * UnsupportedEntryException}, because the entry must not be skipped.
    */
-  private Set<Integer> readForms() throws MalformedEntryException {
+  private Set<Integer> readFormatExtensions() throws MalformedEntryException {
     int count = reader.readU8("number of forms");
     Set<Integer> all = new HashSet<>();
     for (int i = 0; i < count; i++) {

@@ -48,7 +48,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   }
 
   /** Returns the readiness that was inferred for a member of release 1.0.0 or earlier. */
-  public static MemberReadiness ofLegacyMember(Map<String, Readiness> subjects) {
+  public static MemberReadiness ofMemberWithoutReadinessReport(Map<String, Readiness> subjects) {
     return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
   }
 

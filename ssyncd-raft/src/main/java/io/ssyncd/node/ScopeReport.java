@@ -192,12 +192,12 @@ public record ScopeReport(
           mismatched,
           extra,
           reasons,
-          flatten(examples),
-          flatten(planned),
+          flattenExamples(examples),
+          flattenExamples(planned),
           notes);
     }
 
-    private static List<String> flatten(Map<String, Set<String>> of) {
+    private static List<String> flattenExamples(Map<String, Set<String>> of) {
       return of.values().stream().flatMap(Set::stream).toList();
     }
 

@@ -73,12 +73,12 @@ public final class Strangers {
     }
     List<Way> ways = new ArrayList<>();
     for (Path at : all) {
-      checkPath(at, at.equals(file)).ifPresent(ways::add);
+      findPermissionProblem(at, at.equals(file)).ifPresent(ways::add);
     }
     return ways;
   }
 
-  private Optional<Way> checkPath(Path at, boolean last) throws IOException {
+  private Optional<Way> findPermissionProblem(Path at, boolean last) throws IOException {
     int mode = (int) unixAttribute(at, "mode");
     boolean sticky = (mode & STICKY) != 0;
     int writers = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE || sticky && !last ? 0 : mode;

@@ -495,7 +495,7 @@ public final class SyncNode implements AutoCloseable {
    * operator's {@code clear} command also empties its kernel tables. For tests.
    */
   boolean isReadyForClears() {
-    return requireStarted().clears.isReady();
+    return requireStarted().clears.isStartupBarrierComplete();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */

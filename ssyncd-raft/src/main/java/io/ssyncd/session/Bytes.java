@@ -118,17 +118,17 @@ public final class Bytes implements Comparable<Bytes> {
     long h = SEED + bytes.length;
     int at = 0;
     for (; at + Long.BYTES <= bytes.length; at += Long.BYTES) {
-      h = mix(h ^ (long) LONG.get(bytes, at));
+      h = mixHashBits(h ^ (long) LONG.get(bytes, at));
     }
     long rest = 0;
     for (; at < bytes.length; at++) {
       rest = rest << 8 | bytes[at] & 0xFF;
     }
-    h = mix(h ^ rest);
+    h = mixHashBits(h ^ rest);
     return (int) (h ^ h >>> 32);
   }
 
-  private static long mix(long word) {
+  private static long mixHashBits(long word) {
     long product = word * MULTIPLIER;
     return product ^ product >>> 29;
   }

@@ -27,15 +27,15 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
   public static final long MAX_ID = 0xFFFF_FFFFL;
 
   public HttpKey {
-    requireId("listener", listener);
-    requireId("service", service);
+    requireUnsigned32BitId("listener", listener);
+    requireUnsigned32BitId("service", service);
     if (key.length() == 0 || key.length() > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
           "a session key must have 1 to " + MAX_KEY_BYTES + " bytes, but has " + key.length());
     }
   }
 
-  static void requireId(String what, long id) {
+  static void requireUnsigned32BitId(String what, long id) {
     if (id < 0 || id > MAX_ID) {
       throw new IllegalArgumentException(what + " must be an unsigned 32-bit number, but is " + id);
     }

@@ -16,7 +16,7 @@ public record HttpSession(HttpKey key, long backend, Bytes address, long lastAcc
   public static final int MAX_ADDRESS_BYTES = 255;
 
   public HttpSession {
-    HttpKey.requireId("backend", backend);
+    HttpKey.requireUnsigned32BitId("backend", backend);
     if (address.length() > MAX_ADDRESS_BYTES) {
       throw new IllegalArgumentException(
           "a backend address must have at most "

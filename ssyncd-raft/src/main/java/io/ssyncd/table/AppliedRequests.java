@@ -53,7 +53,7 @@ final class AppliedRequests {
       throw new IllegalStateException("request " + request + " was applied twice");
     }
     hashSum += hash(request, result);
-    DropWatermark.fromRequestId(request).ifPresent(this::raiseWatermark);
+    DropWatermark.fromRequestId(request).ifPresent(this::recordClearOrPurgeTime);
     if (requests.size() > MAX_REQUESTS) {
       Map.Entry<UUID, RequestResult> oldest = requests.entrySet().iterator().next();
       hashSum -= hash(oldest.getKey(), oldest.getValue());
@@ -65,12 +65,12 @@ final class AppliedRequests {
         watermarks.clear();
         requests
             .keySet()
-            .forEach(id -> DropWatermark.fromRequestId(id).ifPresent(this::raiseWatermark));
+            .forEach(id -> DropWatermark.fromRequestId(id).ifPresent(this::recordClearOrPurgeTime));
       }
     }
   }
 
-  private void raiseWatermark(DropWatermark watermark) {
+  private void recordClearOrPurgeTime(DropWatermark watermark) {
     watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
   }
 
@@ -78,7 +78,7 @@ final class AppliedRequests {
    * Returns when an operator last cleared or purged the farm, table or map, or empty if no
    * remembered request did so.
    */
-  OptionalLong watermarkMs(Scope scope) {
+  OptionalLong lastClearOrPurgeMs(Scope scope) {
     if (watermarks.isEmpty()) {
       return OptionalLong.empty();
     }

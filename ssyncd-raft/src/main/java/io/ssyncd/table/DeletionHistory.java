@@ -36,9 +36,9 @@ final class DeletionHistory {
    */
   void onEntryApplied(Entry entry, long proposedMs) {
     if (entry instanceof Entry.Batch batch) {
-      recordDeletion(batch.mutations(), DeletedBy.SOURCE, proposedMs);
+      recordDeletion(batch.mutations(), DeletionOrigin.SOURCE, proposedMs);
     } else if (entry instanceof Entry.Purge purge) {
-      recordDeletion(purge.deletes(), DeletedBy.OPERATOR, proposedMs);
+      recordDeletion(purge.deletes(), DeletionOrigin.OPERATOR, proposedMs);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
@@ -47,10 +47,10 @@ final class DeletionHistory {
     }
   }
 
-  private void recordDeletion(List<Mutation> mutations, DeletedBy deletedBy, long proposedMs) {
+  private void recordDeletion(List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
-          && (deletedBy == DeletedBy.OPERATOR || !delete.key().kind().isProxy())) {
+          && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {
         recordDeletion(deletedAtMsByKey, delete.key(), proposedMs);
       }
     }
@@ -74,7 +74,7 @@ final class DeletionHistory {
     return at == NEVER ? OptionalLong.empty() : OptionalLong.of(at);
   }
 
-  private enum DeletedBy {
+  private enum DeletionOrigin {
     SOURCE,
     OPERATOR
   }

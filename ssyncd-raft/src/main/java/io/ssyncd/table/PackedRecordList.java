@@ -68,16 +68,16 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
    */
   Map<SessionRecord, Integer> countByKeyPrefix() {
     int length = RecordCodec.countedAt(scope.kind());
-    Map<Long, Group> found = new HashMap<>();
+    Map<Long, KeyPrefixGroup> found = new HashMap<>();
     PackedView.Cursor each = records.cursor();
     for (int i = 0; each.next(); i++) {
       long part = 0;
       for (int at = each.offset(); at < each.offset() + length; at++) {
         part = part << 8 | each.bytes()[at] & 0xFF;
       }
-      Group group = found.get(part);
+      KeyPrefixGroup group = found.get(part);
       if (group == null) {
-        group = new Group(get(i));
+        group = new KeyPrefixGroup(get(i));
         found.put(part, group);
       }
       group.records++;
@@ -87,11 +87,11 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     return groups;
   }
 
-  private static final class Group {
+  private static final class KeyPrefixGroup {
     final SessionRecord representative;
     int records;
 
-    Group(SessionRecord representative) {
+    KeyPrefixGroup(SessionRecord representative) {
       this.representative = representative;
     }
   }

@@ -39,16 +39,16 @@ final class ScopeRecordStore {
 
   /** Stores the encoded record in the first {@code length} bytes of the array. */
   void put(byte[] record, int length) {
-    if (records.put(record, length, this::subtractHash)) {
+    if (records.put(record, length, this::subtractRecordFromDigest)) {
       hashSum += TableDigest.hash(seed, record, 0, length);
     }
   }
 
   void delete(SessionKey key) {
-    records.remove(RecordCodec.key(key), this::subtractHash);
+    records.remove(RecordCodec.key(key), this::subtractRecordFromDigest);
   }
 
-  private void subtractHash(byte[] from, int at, int length) {
+  private void subtractRecordFromDigest(byte[] from, int at, int length) {
     hashSum -= TableDigest.hash(seed, from, at, length);
   }
 

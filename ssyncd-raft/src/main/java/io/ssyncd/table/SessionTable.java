@@ -301,7 +301,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public OptionalLong dropWatermarkMs(Scope scope) {
-    return withReadLock(s -> s.requests.watermarkMs(scope));
+    return withReadLock(s -> s.requests.lastClearOrPurgeMs(scope));
   }
 
   @Override

@@ -59,11 +59,11 @@ final class StagedRestore {
    * saved. Those live records win because they belong to active clients.
    */
   RecordsByScope mergeWithLiveRecords(RecordsByScope live) {
-    live.records().forEach(records -> records.forEach(this::keepIfNewer));
+    live.records().forEach(records -> records.forEach(this::keepLiveRecordIfNewerThanBackup));
     return scopes;
   }
 
-  private void keepIfNewer(SessionRecord record) {
+  private void keepLiveRecordIfNewerThanBackup(SessionRecord record) {
     if (record.usedMs() > savedAtMs) {
       SessionRecord saved = scopes.get(record.key());
       if (saved == null || record.usedMs() > saved.usedMs()) {

@@ -38,7 +38,7 @@ class AddressRangeTest {
   }
 
   @Test
-  void isWrittenAsCidr() {
+  void toStringUsesCidrNotation() {
     assertThat(AddressRange.parse("10.0.0.0/24")).hasToString("10.0.0.0/24");
   }
 }

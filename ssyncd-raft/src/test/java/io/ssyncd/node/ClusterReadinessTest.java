@@ -137,7 +137,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void anOptionalPartIsRequiredIfTheLeaderOrAllOtherMembersHaveIt() throws Exception {
+  void memberIsNotReadyWithoutRuleThatLeaderOrAllOtherMembersHave() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -189,7 +189,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aHandoverWaitsForTheRetryAfterAProxyHasReturned() throws Exception {
+  void handoverIsNotRefusedWhileWriteToRecoveredProxyAwaitsRetry() throws Exception {
     start();
     ScriptedEndpoint proxy = cluster.farmEndpoint("b");
     proxy.readiness = NO_RULES;
@@ -210,7 +210,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aLeaderThatRefillsItsProxyHandsOverToAFullStandby() throws Exception {
+  void leaderWithRestartedProxyHandsOverToStandbyThatHasAllSessions() throws Exception {
     start();
     addSessions();
     await()
@@ -281,7 +281,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void standbyProxyIsAProblemOnlyIfItRanBefore() throws Exception {
+  void unreachableStandbyProxyIsAProblemOnlyIfProxyWasRunningEarlier() throws Exception {
     cluster.usesTrackFile = false;
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
     absent.unreachable = true;

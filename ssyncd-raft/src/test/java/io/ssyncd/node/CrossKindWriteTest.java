@@ -37,7 +37,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void farmCountsAsWrittenByAnotherSinkUntilThatFeedStops() throws Exception {
+  void farmCountsAsWrittenToRecentTablesUntilRecentReplicationStops() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     ScriptedEndpoint farm = cluster.farmEndpoint("b");

@@ -208,7 +208,7 @@ class FirstLeaderTest {
   @ParameterizedTest
   @ValueSource(strings = {"a", "w"})
   @Tag("long")
-  void anOperatorsTransferWaitsForTheFirstSessionsAndIsNotUndone(String firstElected)
+  void manualTransferInNewClusterWaitsForSessionCommitAndIsNotReversed(String firstElected)
       throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
@@ -224,7 +224,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void aVipInTransitDoesNotClaimLeadershipOfAnEmptyCluster() throws Exception {
+  void memberThatGetsVipFromServingLeaderDoesNotClaimLeadershipOfEmptyCluster() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

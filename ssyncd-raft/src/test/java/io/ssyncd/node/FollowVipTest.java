@@ -92,7 +92,7 @@ class FollowVipTest {
   }
 
   @Test
-  void aMasterThatFallsIntoFaultStopsIngestingAndTheNextMasterLeads() throws Exception {
+  void leaderInVrrpFaultStopsIngestingAndNextVrrpMasterBecomesLeader() throws Exception {
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
     cluster.electAndAwaitIngest("a");

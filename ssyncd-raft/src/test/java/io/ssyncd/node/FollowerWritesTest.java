@@ -147,7 +147,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void promotionWritesNothingAfterStandbySync() throws Exception {
+  void promotionRewritesNoSessionsIfStandbyPoundIsUpToDate() throws Exception {
     startWithLeaderA();
     for (int i = 0; i < 50; i++) {
       cluster.farmEndpoint("a").putRecord(session("k" + i, 1));

@@ -61,7 +61,7 @@ class HostClockTest {
   }
 
   @Test
-  void aClockThatWasAheadAndIsSetRightIsNotBehind() {
+  void undoingForwardClockStepDoesNotCountAsBackwardStep() {
     wallOffsetMs += HOUR;
     advance(1000);
     wallOffsetMs -= HOUR;
@@ -75,7 +75,7 @@ class HostClockTest {
   }
 
   @Test
-  void clusterTimeIgnoresAStepAwayFromTheOtherMembers() {
+  void clusterTimeIgnoresLocalClockStepThatOtherMembersDoNotShare() {
     long rightMs = clock.millis();
     for (List<Long> peers :
         List.of(List.of(wallOffsetMs), List.of(wallOffsetMs, wallOffsetMs + 40))) {
@@ -97,7 +97,7 @@ class HostClockTest {
   }
 
   @Test
-  void aClockThatStartedWrongIsCorrectedUntilItIsSetRight() {
+  void clusterTimeCompensatesForInitiallyWrongLocalClockUntilClockIsFixed() {
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
     assertThat(clock.errorMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
@@ -117,7 +117,7 @@ class HostClockTest {
   }
 
   @Test
-  void stepsForwardAddUpEvenBeyondTheRememberedNumber() {
+  void sumOfForwardClockStepsStaysCorrectWhenStepHistoryOverflows() {
     for (int i = 0; i < 40; i++) {
       wallOffsetMs += 3_000;
       advance(1_000);

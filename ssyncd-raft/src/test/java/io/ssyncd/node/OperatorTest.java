@@ -89,7 +89,7 @@ class OperatorTest {
   }
 
   @Test
-  void thePoundOfTheIngestingLeaderIsNotWrittenWithoutForce() throws Exception {
+  void manualWriteToActiveLeadersPoundRequiresForce() throws Exception {
     startLeaderWithTwoSessions();
     WriteReport refused = write("a", Set.of(Kind.HTTP), null);
     assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
@@ -128,7 +128,7 @@ class OperatorTest {
   }
 
   @Test
-  void withoutAMajorityOnlyTheLastKnownStateIsWritten() throws Exception {
+  void manualWriteWithoutQuorumRequiresLastKnownOption() throws Exception {
     startLeaderWithTwoSessions();
     WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
     await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
@@ -272,7 +272,7 @@ class OperatorTest {
   }
 
   @Test
-  void aStoppedFeedOfTheConfigurationStaysStoppedOverARestart() throws Exception {
+  void stoppedReplicationOfConfiguredFarmStaysStoppedAfterRestart() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("close") == 1);

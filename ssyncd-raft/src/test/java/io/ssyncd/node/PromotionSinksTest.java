@@ -43,7 +43,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void afterTheDeadlineTheFeedsThatWereWrittenAreIngested() throws Exception {
+  void afterPromotionDeadlineLeaderReplicatesOnlyRestoredFarms() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();

@@ -34,7 +34,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void anEmptyPoundNeverEmptiesTheCluster() throws Exception {
+  void newLeaderWithEmptyPoundDoesNotDeleteReplicatedSessions() throws Exception {
     startWithSessionsOnLeaderA(3);
     assertThat(cluster.farmEndpoint("c").localRecords).isEmpty();
     cluster.electAndAwaitIngest("c");
@@ -179,7 +179,7 @@ class PromotionTest extends PromotionFixture {
    * election timeout.
    */
   @Test
-  void theFirstTickWithoutAMajorityStopsIngesting() throws Exception {
+  void leaderStopsIngestingWithinOneTimerTickOfQuorumLoss() throws Exception {
     startWithSessionsOnLeaderA(1);
     List<Boolean> ingesting = new CopyOnWriteArrayList<>();
     cluster.logs.get("a").onStatus =
@@ -290,7 +290,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void afterAColdStartOfAllNodesTheTableIsWrittenBackBeforeItIsIngested() throws Exception {
+  void afterFullClusterRestartSessionsAreRestoredToPoundBeforeIngestStarts() throws Exception {
     startWithSessionsOnLeaderA(3);
     for (String name : List.of("a", "b", "c")) {
       cluster.log.crash(name);

@@ -171,7 +171,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void sessionsSurviveASplitAndTheNewerOneWins() throws Exception {
+  void sessionsSurviveNetworkPartitionAndNewerSessionWinsConflict() throws Exception {
     startLedByA();
     cluster.log.isolate("b");
     cluster.farmEndpoint("b").putRecord(onBackend("older", 1, 1_000));
@@ -211,7 +211,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void aClearOrPurgeDuringASplitIsNotUndone() throws Exception {
+  void forwardedSessionsDoNotUndoClearOrPurgeMadeDuringPartition() throws Exception {
     startLedByA();
     until(cluster.node("a")::isReadyForClears);
     cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
@@ -273,7 +273,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void sessionsWaitWhileTheLeaderCannotMerge() throws Exception {
+  void followerKeepsSessionsQueuedWhileLeaderRejectsForwardedSessions() throws Exception {
     startLedByA();
     AtomicInteger refusals = new AtomicInteger();
     cluster

@@ -65,7 +65,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void unpreparedFollowerWarnsImmediatelyAndOtherMembersReportIt() throws Exception {
+  void allMembersWarnAboutFollowerWhosePoundWouldRefuseSessions() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().warnings().isEmpty());
@@ -88,7 +88,7 @@ class UnpreparedPoundTest {
    * rejects them.
    */
   @Test
-  void unpreparedNewLeaderTransfersLeadershipBeforeTakingTheVip() throws Exception {
+  void newLeaderWhosePoundRefusesSessionsHandsOverWithoutTakingVip() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
@@ -131,7 +131,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void unpreparedLeaderTransfersLeadershipOnlyToAPreparedMember() throws Exception {
+  void leaderWhosePoundRefusesSessionsHandsOverOnlyToHealthyMember() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     makeUnprepared("c");
@@ -152,7 +152,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void unpreparedVipHolderKeepsLeadershipWithoutATrackFile() throws Exception {
+  void vipHolderWhosePoundRefusesSessionsStaysLeaderIfNoTrackFileIsUsed() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b");
     cluster.vip = List.of(vip);
@@ -169,7 +169,7 @@ class UnpreparedPoundTest {
   }
 
   @Test
-  void preparedMemberIsPreferredAsSuccessorEvenIfItLags() throws Exception {
+  void memberWithHealthyPoundIsPreferredAsSuccessorDespiteLogLag() throws Exception {
     start("a", "b", "c", "d");
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("c");

@@ -94,7 +94,7 @@ class VipHandoverTest {
   }
 
   @Test
-  void leadershipReturnsToAHealthyHolderAfterAnUnplannedElection() {
+  void leadershipReturnsToHealthyVipHolderAfterUnplannedElection() {
     cluster.logs.get("b").electAfterTimeouts();
     cluster.log.elect("b");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().equals(List.of("a")));
@@ -103,7 +103,7 @@ class VipHandoverTest {
   }
 
   @Test
-  void leadershipDoesNotGoToACrashedHolder() {
+  void leadershipIsNotTransferredToCrashedVipHolder() {
     cluster.logs.get("b").electAfterTimeouts();
     cluster.log.crash("a");
     cluster.log.elect("b");

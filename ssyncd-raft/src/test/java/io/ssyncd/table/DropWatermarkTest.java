@@ -49,7 +49,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void recordIdleSinceTheWatermarkIsStaleAfterASnapshotRestore() throws IOException {
+  void recordUnusedSinceLastPurgeIsStillStaleAfterSnapshotIsLoaded() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();

@@ -166,7 +166,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void aSavedTableCountsOtherKinds() throws Exception {
+  void backupFileCountsAndContainsCustomRecords() throws Exception {
     open();
     OpaqueRecord record = new OpaqueRecord(KEY, 5, Bytes.EMPTY);
     table.apply(2, EntryCodec.encode(batch(1, new Mutation.Put(record))));

@@ -84,7 +84,7 @@ class SavedTableTest {
   }
 
   @Test
-  void everyTruncationIsFound() throws Exception {
+  void rejectsBackupFileTruncatedAtAnyOffset() throws Exception {
     byte[] file = saveRandomRecords(30);
     for (int length = 0; length < file.length; length++) {
       byte[] cut = Arrays.copyOf(file, length);

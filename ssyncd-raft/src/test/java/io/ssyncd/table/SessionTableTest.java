@@ -90,7 +90,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whenABatchIsCommittedTwice_thenItIsAppliedOnce() {
+  void batchCommittedTwiceIsAppliedOnce() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String digest = table.digest();
@@ -101,7 +101,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whenABatchIsMissing_thenTheNextIsAGap() {
+  void rejectsBatchThatSkipsASequenceNumber() {
     openEpoch("lb1");
     String digest = table.digest();
     assertThat(apply(batch("lb1", 11, 2, "a"))).isEqualTo(Outcome.GAP);
@@ -123,7 +123,7 @@ class SessionTableTest {
   }
 
   @Test
-  void beforeTheFirstOpenNoBatchIsApplied() {
+  void rejectsBatchesBeforeFirstEpochStarts() {
     assertThat(apply(batch("lb1", 0, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
     assertThat(table.counts()).isEmpty();
     assertThat(table.ingester()).isNull();
@@ -138,7 +138,7 @@ class SessionTableTest {
   }
 
   @Test
-  void whenAnOpenIsCommittedTwice_thenTheEpochStaysThatOfTheFirst() {
+  void duplicateOpenEntryDoesNotStartNewEpoch() {
     Entry.Open first = openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     assertThat(apply(first)).isEqualTo(Outcome.DUPLICATE);
@@ -178,7 +178,7 @@ class SessionTableTest {
   }
 
   @Test
-  void feedsAreStartedOrStoppedNeverBoth() {
+  void stoppingFarmReplicationMovesFarmFromStartedToStoppedSet() {
     apply(command(new Entry.Operation.StartFeed(Feed.farm("f1"))));
     apply(command(new Entry.Operation.StopFeed(Feed.RECENT)));
     assertThat(table.startedFeeds()).containsExactly(Feed.farm("f1"));
@@ -189,7 +189,7 @@ class SessionTableTest {
   }
 
   @Test
-  void clearDropsTheScopeOrTheKindAndNoMore() {
+  void clearDeletesOnlyRecordsOfNamedFarmOrRecordKind() {
     openEpoch("lb1");
     Entry.Batch batch = batch("lb1", 11, 1, "a");
     List<Mutation> mutations = new ArrayList<>(batch.mutations());
@@ -225,7 +225,7 @@ class SessionTableTest {
   }
 
   @Test
-  void marksKeepTheDigestOfTheirIndex() {
+  void digestCheckpointKeepsDigestOfStateAtItsLogIndex() {
     openEpoch("lb1");
     String before = table.digest();
     UUID request = UUID.randomUUID();

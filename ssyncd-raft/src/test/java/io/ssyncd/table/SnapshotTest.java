@@ -87,7 +87,7 @@ class SnapshotTest {
   }
 
   @Test
-  void anEmptyTableComesBackEmpty() throws Exception {
+  void snapshotOfEmptyStateRestoresEmptyState() throws Exception {
     SessionTable read = SessionTableFixture.fromSnapshot(new SessionTableFixture().snapshot());
     assertThat(read.counts()).isEmpty();
     assertThat(read.ingester()).isNull();
@@ -112,7 +112,7 @@ class SnapshotTest {
   }
 
   @Test
-  void aSlowStreamIsReadToItsEnd() throws Exception {
+  void readsCompleteSnapshotDespiteShortReads() throws Exception {
     InputStream slow =
         new FilterInputStream(new ByteArrayInputStream(fixture.snapshot())) {
           @Override
@@ -146,7 +146,7 @@ class SnapshotTest {
   }
 
   @Test
-  void everyFlippedByteIsFoundAndTheOldStateStays() {
+  void rejectsSnapshotWithAnyCorruptByteAndKeepsPreviousState() {
     byte[] snapshot = fixture.snapshot();
     for (int at = 0; at < snapshot.length; at++) {
       for (int flip : new int[] {1, 0x80, 0xFF}) {
@@ -158,7 +158,7 @@ class SnapshotTest {
   }
 
   @Test
-  void everyTruncationIsFound() {
+  void rejectsSnapshotTruncatedAtAnyOffset() {
     byte[] snapshot = fixture.snapshot();
     for (int length = 0; length < snapshot.length; length++) {
       assertRejected(Arrays.copyOf(snapshot, length));
@@ -166,7 +166,7 @@ class SnapshotTest {
   }
 
   @Test
-  void bytesAfterTheEndAreFound() {
+  void rejectsSnapshotWithTrailingBytes() {
     byte[] snapshot = fixture.snapshot();
     assertThat(assertRejected(Arrays.copyOf(snapshot, snapshot.length + 1)))
         .hasMessageContaining("follows the end")

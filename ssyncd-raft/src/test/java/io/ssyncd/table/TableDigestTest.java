@@ -86,7 +86,7 @@ class TableDigestTest {
   }
 
   @Test
-  void aBitOfTheInputFlipsHalfOfTheHash() {
+  void flippingOneInputBitFlipsAboutHalfOfHashBits() {
     RandomRecords generator = RandomRecords.withDistinctKeys();
     int[] flips = new int[64];
     int trials = 0;

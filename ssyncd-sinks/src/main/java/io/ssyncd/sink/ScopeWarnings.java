@@ -68,10 +68,12 @@ public final class ScopeWarnings {
    */
   public void end(WriteOrder order) {
     warnings.putAll(found);
-    warnings.keySet().removeIf(old -> isCoveredBy(order, old) && !found.containsKey(old));
+    warnings
+        .keySet()
+        .removeIf(old -> doesWriteCoverTableOfWarning(order, old) && !found.containsKey(old));
   }
 
-  private boolean isCoveredBy(WriteOrder order, Subject subject) {
+  private boolean doesWriteCoverTableOfWarning(WriteOrder order, Subject subject) {
     return subject.table().isEmpty() || order.wants(new Scope(kind, subject.table()));
   }
 

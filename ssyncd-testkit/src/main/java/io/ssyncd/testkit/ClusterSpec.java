@@ -43,7 +43,7 @@ public final class ClusterSpec {
    * Starts a specification for a cluster with its files in {@code directory}. Keep the path short,
    * because Unix socket paths are limited in length.
    */
-  public static ClusterSpec in(Path directory) {
+  public static ClusterSpec inDirectory(Path directory) {
     return new ClusterSpec(directory);
   }
 
@@ -54,7 +54,7 @@ public final class ClusterSpec {
   }
 
   /** Makes the member a witness, which votes but never serves clients. */
-  public ClusterSpec witness(String member) {
+  public ClusterSpec markAsWitness(String member) {
     witnesses.add(member);
     return this;
   }
@@ -81,16 +81,16 @@ public final class ClusterSpec {
    * @param spec see {@link Farm#ofSpec}; for example, {@code 2x300} is one service with 2 backends
    *     and a TTL of 300 s
    */
-  public ClusterSpec farm(String name, String spec) {
+  public ClusterSpec addFarm(String name, String spec) {
     try {
-      return farm(Farm.ofSpec(name, spec));
+      return addFarm(Farm.ofSpec(name, spec));
     } catch (PoundCfgException e) {
       throw new IllegalArgumentException(e);
     }
   }
 
   /** Adds the given Pound farm to every member's configuration. */
-  public ClusterSpec farm(Farm farm) {
+  public ClusterSpec addFarm(Farm farm) {
     farms.put(farm.name(), farm);
     return this;
   }
@@ -113,7 +113,7 @@ public final class ClusterSpec {
   }
 
   /** Enables TLS between members, with certificates from {@code ssyncd tls init}. */
-  public ClusterSpec tls() {
+  public ClusterSpec enableTls() {
     tls = true;
     return this;
   }
@@ -122,13 +122,13 @@ public final class ClusterSpec {
    * Gives each member a wall clock that {@link DaemonCluster#shiftClock} can shift. Check {@link
    * DaemonCluster#movableClocksUnavailableReason} first.
    */
-  public ClusterSpec movableClocks() {
+  public ClusterSpec enableMovableClocks() {
     movableClocks = true;
     return this;
   }
 
   /** Makes each session write to a simulated Pound as slow as in the real Pound. */
-  public ClusterSpec slowPounds() {
+  public ClusterSpec simulateRealPoundWriteCost() {
     slowPounds = true;
     return this;
   }

@@ -93,7 +93,7 @@ public final class ControlCall {
         }
         selector.select(left);
         selector.selectedKeys().clear();
-        int read = exchange(channel, out, in, response.size() > 0);
+        int read = readOrWriteOnce(channel, out, in, response.size() > 0);
         if (read < 0) {
           return response.toByteArray();
         }
@@ -108,7 +108,7 @@ public final class ControlCall {
    * after a response also counts as the end, because the daemon may close without reading the
    * entire request.
    */
-  private static int exchange(
+  private static int readOrWriteOnce(
       SocketChannel channel, ByteBuffer out, ByteBuffer in, boolean responseStarted)
       throws IOException {
     try {

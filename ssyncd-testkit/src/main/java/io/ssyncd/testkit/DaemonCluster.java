@@ -49,7 +49,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   static DaemonCluster of(ClusterSpec spec) {
-    List<Host> hosts = spec.hosts.isEmpty() ? Host.onLoopback(spec.names.size()) : spec.hosts;
+    List<Host> hosts =
+        spec.hosts.isEmpty() ? Host.createLoopbackHosts(spec.names.size()) : spec.hosts;
     if (hosts.size() != spec.names.size()) {
       throw new IllegalArgumentException(hosts.size() + " hosts for " + spec.names);
     }
@@ -61,7 +62,7 @@ public final class DaemonCluster implements AutoCloseable {
       String name = spec.names.get(i);
       MemberFiles files = new MemberFiles(spec.directory.resolve(name));
       try {
-        files.write(spec, name, hosts);
+        files.writeConfigFiles(spec, name, hosts);
       } catch (IOException e) {
         throw new UncheckedIOException(e);
       }

@@ -67,12 +67,12 @@ public final class DaemonMember implements AutoCloseable {
 
   /** Returns the directory that holds the member's Raft log. */
   public Path dataDirectory() {
-    return files.data();
+    return files.dataDirectory();
   }
 
   /** Returns the path of the daemon's control socket. */
   public Path controlSocket() {
-    return files.control();
+    return files.controlSocket();
   }
 
   /** Returns the path of the track file that the daemon writes for keepalived. */
@@ -116,7 +116,7 @@ public final class DaemonMember implements AutoCloseable {
     installed = distribution;
   }
 
-  private Distribution installed() {
+  private Distribution installedDistribution() {
     return installed == null ? Distribution.currentBuild() : installed;
   }
 
@@ -126,7 +126,8 @@ public final class DaemonMember implements AutoCloseable {
       throw new IllegalStateException(name + " runs");
     }
     daemon =
-        DaemonProcess.start(installed(), host.commandPrefix(), config(), environment, files.log());
+        DaemonProcess.start(
+            installedDistribution(), host.commandPrefix(), config(), environment, files.logFile());
     suspended = false;
     return this;
   }
@@ -180,7 +181,7 @@ public final class DaemonMember implements AutoCloseable {
   /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
   public ExternalCommand.Result runCtl(String... args) {
     List<String> command = new ArrayList<>(host.commandPrefix());
-    command.add(installed().ssyncdctl().toString());
+    command.add(installedDistribution().ssyncdctl().toString());
     command.add("--socket");
     command.add(controlSocket().toString());
     command.addAll(List.of(args));
@@ -268,7 +269,7 @@ public final class DaemonMember implements AutoCloseable {
         + host.address()
         + ": "
         + state
-        + DaemonProcess.tail(files.log(), 40);
+        + DaemonProcess.tail(files.logFile(), 40);
   }
 
   @Override

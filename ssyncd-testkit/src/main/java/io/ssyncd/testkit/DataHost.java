@@ -99,19 +99,19 @@ public final class DataHost implements AutoCloseable {
    * Creates a simulated host with a 512 MiB btrfs file system. The directory is created if
    * necessary, and no other host may use it.
    */
-  public static DataHost btrfs(Path dir) {
-    return btrfs(dir, BYTES);
+  public static DataHost createWithBtrfs(Path dir) {
+    return createWithBtrfs(dir, BYTES);
   }
 
   /**
    * Creates a host with a btrfs file system of the given size, at least 128 MiB, in a sparse file.
    */
-  public static DataHost btrfs(Path dir, long bytes) {
+  public static DataHost createWithBtrfs(Path dir, long bytes) {
     return start(dir.toAbsolutePath(), bytes, BTRFS);
   }
 
   /** Creates a host from a copy of a disk image that {@link #saveBtrfsImage} wrote. */
-  public static DataHost btrfsFrom(Path dir, Path image) {
+  public static DataHost createFromBtrfsImage(Path dir, Path image) {
     try {
       copySparse(image, Files.createDirectories(dir).resolve("disk"));
       return start(dir.toAbsolutePath(), Files.size(image), BTRFS_IMAGE);
@@ -138,12 +138,12 @@ public final class DataHost implements AutoCloseable {
    * Creates a simulated host with a 512 MiB ZFS pool. The directory is created if necessary, and no
    * other host may use it.
    */
-  public static DataHost zfs(Path dir) {
-    return zfs(dir, BYTES);
+  public static DataHost createWithZfs(Path dir) {
+    return createWithZfs(dir, BYTES);
   }
 
   /** Creates a host with a ZFS pool of the given size, at least 128 MiB, in a sparse file. */
-  public static DataHost zfs(Path dir, long bytes) {
+  public static DataHost createWithZfs(Path dir, long bytes) {
     return start(dir.toAbsolutePath(), bytes, ZFS);
   }
 

@@ -19,11 +19,11 @@ public record Distribution(Path home) {
       throw new IllegalStateException(
           "-D" + PROPERTY + "=DIR is not set: the build leaves it in ssyncd-cli/target/ssyncd");
     }
-    return in(Path.of(home));
+    return fromDirectory(Path.of(home));
   }
 
   /** Returns the distribution in the directory, after checking that its programs exist. */
-  public static Distribution in(Path home) {
+  public static Distribution fromDirectory(Path home) {
     Distribution found = new Distribution(home.toAbsolutePath());
     if (!Files.isExecutable(found.ssyncd()) || !Files.isExecutable(found.ssyncdctl())) {
       throw new IllegalStateException("no distribution in " + home + ": run mvn package first");

@@ -21,9 +21,9 @@ import java.util.stream.Stream;
  * @param after the edited configuration
  * @param restarted which Pounds are restarted once all balancers have the edited file
  */
-public record FarmChange(String name, Farm before, Farm after, Restarted restarted) {
+public record FarmChange(String name, Farm before, Farm after, RestartedPounds restarted) {
   /** Selects which Pounds are restarted with the edited pound.cfg before the failover. */
-  public enum Restarted {
+  public enum RestartedPounds {
     /** No Pound is restarted, and pound.cfg is not rewritten. */
     UNTOUCHED,
     NOBODY,
@@ -66,8 +66,8 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
    * @param firstPort the first farm's port; later farms use consecutive ports
    * @param backends the prefix of the backend addresses, such as {@code 10.213.0.}
    */
-  public static List<FarmChange> all(String address, int firstPort, String backends) {
-    return new Cases(address, firstPort, backends).all;
+  public static List<FarmChange> allTestCases(String address, int firstPort, String backends) {
+    return new TestCaseBuilder(address, firstPort, backends).all;
   }
 
   /**
@@ -102,74 +102,81 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
     return backend.content() + ":" + backend.port();
   }
 
-  private static final class Cases {
+  private static final class TestCaseBuilder {
     private final String address;
     private final int firstPort;
     private final String network;
     private final List<FarmChange> all = new ArrayList<>();
 
-    Cases(String address, int firstPort, String network) {
+    TestCaseBuilder(String address, int firstPort, String network) {
       this.address = address;
       this.firstPort = firstPort;
       this.network = network;
-      List<Service> services = services(1);
-      add("nothing-changed", services, all -> all, Restarted.UNTOUCHED);
-      add("touched", services, all -> all, Restarted.NOBODY);
-      add("changed-not-restarted", services, this::prependService, Restarted.NOBODY);
-      add("service-first", services, this::prependService, Restarted.STANDBYS);
-      add("services-swapped", services, Cases::reversed, Restarted.STANDBYS);
-      add("unnamed-swapped", withoutNames(services), Cases::reversed, Restarted.STANDBYS);
-      add(
+      List<Service> services = createServicePerSessionType(1);
+      addTestCase("nothing-changed", services, all -> all, RestartedPounds.UNTOUCHED);
+      addTestCase("touched", services, all -> all, RestartedPounds.NOBODY);
+      addTestCase("changed-not-restarted", services, this::prependService, RestartedPounds.NOBODY);
+      addTestCase("service-first", services, this::prependService, RestartedPounds.STANDBYS);
+      addTestCase(
+          "services-swapped", services, TestCaseBuilder::reversedCopy, RestartedPounds.STANDBYS);
+      addTestCase(
+          "unnamed-swapped",
+          removeServiceNames(services),
+          TestCaseBuilder::reversedCopy,
+          RestartedPounds.STANDBYS);
+      addTestCase(
           "backend-first",
           services,
           all -> mapBackends(all, this::prependBackend),
-          Restarted.STANDBYS);
-      add(
+          RestartedPounds.STANDBYS);
+      addTestCase(
           "backend-out",
           services,
-          all -> mapBackends(all, Cases::withoutFirst),
-          Restarted.STANDBYS);
-      add(
+          all -> mapBackends(all, TestCaseBuilder::dropFirstBackend),
+          RestartedPounds.STANDBYS);
+      addTestCase(
           "shared-address",
-          services(0),
-          all -> mapBackends(all, Cases::reversed),
-          Restarted.STANDBYS);
-      add("leader-restarted", services, this::prependServiceAndBackend, Restarted.LEADER);
-      add("all-restarted", services, this::prependServiceAndBackend, Restarted.ALL);
+          createServicePerSessionType(0),
+          all -> mapBackends(all, TestCaseBuilder::reversedCopy),
+          RestartedPounds.STANDBYS);
+      addTestCase(
+          "leader-restarted", services, this::prependServiceAndBackend, RestartedPounds.LEADER);
+      addTestCase("all-restarted", services, this::prependServiceAndBackend, RestartedPounds.ALL);
       List<Service> global =
           List.of(
-              service(
+              createService(
                   "everything",
                   SimulatorSessionType.COOKIE,
                   GLOBAL_SERVICE_PORT_OFFSET,
                   GLOBAL_SERVICE_FIRST_HOST,
                   1));
-      add("global-service", services, global, this::prependService, Restarted.STANDBYS);
+      addTestCase(
+          "global-service", services, global, this::prependService, RestartedPounds.STANDBYS);
     }
 
-    private void add(
+    private void addTestCase(
         String name,
         List<Service> before,
         UnaryOperator<List<Service>> change,
-        Restarted restarted) {
-      add(name, before, List.of(), change, restarted);
+        RestartedPounds restarted) {
+      addTestCase(name, before, List.of(), change, restarted);
     }
 
-    private void add(
+    private void addTestCase(
         String name,
         List<Service> before,
         List<Service> globals,
         UnaryOperator<List<Service>> change,
-        Restarted restarted) {
+        RestartedPounds restarted) {
       all.add(
           new FarmChange(
               name,
-              farm(name, before, globals),
-              farm(name, change.apply(before), globals),
+              createFarm(name, before, globals),
+              createFarm(name, change.apply(before), globals),
               restarted));
     }
 
-    private Farm farm(String name, List<Service> services, List<Service> globals) {
+    private Farm createFarm(String name, List<Service> services, List<Service> globals) {
       int port = firstPort + all.size();
       return new Farm(name, List.of(new Farm.Listener(address, port, services)), globals);
     }
@@ -179,36 +186,37 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
      *
      * @param addressStep 1 gives each backend its own address; 0 makes backends differ only by port
      */
-    private List<Service> services(int addressStep) {
+    private List<Service> createServicePerSessionType(int addressStep) {
       return List.of(
-          service("cookie", SimulatorSessionType.COOKIE, 0, addressStep),
-          service("url", SimulatorSessionType.URL, 10, addressStep),
-          service("address", SimulatorSessionType.IP, 20, addressStep),
-          service("header", SimulatorSessionType.HEADER, 30, addressStep),
-          service("basic", SimulatorSessionType.BASIC, 40, addressStep));
+          createService("cookie", SimulatorSessionType.COOKIE, 0, addressStep),
+          createService("url", SimulatorSessionType.URL, 10, addressStep),
+          createService("address", SimulatorSessionType.IP, 20, addressStep),
+          createService("header", SimulatorSessionType.HEADER, 30, addressStep),
+          createService("basic", SimulatorSessionType.BASIC, 40, addressStep));
     }
 
-    private Service service(String name, SimulatorSessionType type, int ports, int addressStep) {
-      return service(name, type, ports, FIRST_BACKEND_HOST, addressStep);
+    private Service createService(
+        String name, SimulatorSessionType type, int ports, int addressStep) {
+      return createService(name, type, ports, FIRST_BACKEND_HOST, addressStep);
     }
 
-    private Service service(
+    private Service createService(
         String name, SimulatorSessionType type, int ports, int host, int addressStep) {
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
-        backends.add(backend(host + b * addressStep, ports + b));
+        backends.add(createBackend(host + b * addressStep, ports + b));
       }
       String id = type.needsId() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
     }
 
-    private Backend backend(int host, int port) {
+    private Backend createBackend(int host, int port) {
       return Backend.of(network + host, FIRST_BACKEND_PORT + port);
     }
 
     private List<Service> prependService(List<Service> services) {
       List<Service> more = new ArrayList<>(services);
-      more.add(0, service("api", SimulatorSessionType.HEADER, ADDED_SERVICE_PORT_OFFSET, 1));
+      more.add(0, createService("api", SimulatorSessionType.HEADER, ADDED_SERVICE_PORT_OFFSET, 1));
       return more;
     }
 
@@ -219,15 +227,15 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
     private List<Backend> prependBackend(List<Backend> backends) {
       List<Backend> more = new ArrayList<>(backends);
       int port = backends.get(0).port() - FIRST_BACKEND_PORT + BACKENDS;
-      more.add(0, backend(FIRST_BACKEND_HOST + BACKENDS, port));
+      more.add(0, createBackend(FIRST_BACKEND_HOST + BACKENDS, port));
       return more;
     }
 
-    private static List<Backend> withoutFirst(List<Backend> backends) {
+    private static List<Backend> dropFirstBackend(List<Backend> backends) {
       return backends.subList(1, backends.size());
     }
 
-    private static <T> List<T> reversed(List<T> some) {
+    private static <T> List<T> reversedCopy(List<T> some) {
       List<T> all = new ArrayList<>(some);
       Collections.reverse(all);
       return all;
@@ -240,7 +248,7 @@ public record FarmChange(String name, Farm before, Farm after, Restarted restart
           .toList();
     }
 
-    private static List<Service> withoutNames(List<Service> all) {
+    private static List<Service> removeServiceNames(List<Service> all) {
       return all.stream().map(one -> copyService(one, "", one.backends())).toList();
     }
 

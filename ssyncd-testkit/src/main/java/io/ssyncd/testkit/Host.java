@@ -31,7 +31,7 @@ public record Host(String address, List<String> commandPrefix) {
    *
    * @param count the number of hosts, at most 250
    */
-  public static List<Host> onLoopback(int count) {
+  public static List<Host> createLoopbackHosts(int count) {
     ThreadLocalRandom random = ThreadLocalRandom.current();
     for (int i = 0; i < TRIES; i++) {
       String network = "127." + random.nextInt(1, 255) + "." + random.nextInt(256) + ".";
@@ -39,14 +39,14 @@ public record Host(String address, List<String> commandPrefix) {
       for (int host = 1; host <= count; host++) {
         hosts.add(new Host(network + host, List.of()));
       }
-      if (hosts.stream().allMatch(Host::isFree)) {
+      if (hosts.stream().allMatch(Host::isRaftPortFree)) {
         return hosts;
       }
     }
     throw new IllegalStateException("no free loopback addresses for port " + PORT);
   }
 
-  private boolean isFree() {
+  private boolean isRaftPortFree() {
     try (ServerSocket probe = new ServerSocket()) {
       probe.bind(new InetSocketAddress(InetAddress.getByName(address), PORT));
       return true;
@@ -56,7 +56,7 @@ public record Host(String address, List<String> commandPrefix) {
   }
 
   /** Returns the command line that runs the given command on this host. */
-  public List<String> command(String... words) {
+  public List<String> buildCommandLine(String... words) {
     List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of(words));
     return command;

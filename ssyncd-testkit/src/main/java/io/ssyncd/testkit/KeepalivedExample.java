@@ -24,7 +24,7 @@ public final class KeepalivedExample {
    * Without that capability, keepalived's real-time CPU limit is zero after a reload, and the
    * kernel kills keepalived.
    */
-  private static final boolean REAL_TIME = mayRaiseLimits();
+  private static final boolean REAL_TIME = hasCapSysResource();
 
   private final String example;
 
@@ -41,7 +41,7 @@ public final class KeepalivedExample {
     return example;
   }
 
-  private static boolean mayRaiseLimits() {
+  private static boolean hasCapSysResource() {
     try (Stream<String> status = Files.lines(Path.of("/proc/self/status"))) {
       return status
           .filter(line -> line.startsWith("CapEff:"))
@@ -60,7 +60,8 @@ public final class KeepalivedExample {
     spec.addConfigLine("promotion.vip = [\"" + VIP + "\"]");
     for (String name : spec.names) {
       Path directory = spec.directory.resolve(name);
-      spec.addMemberConfigLine(name, "promotion.notify-fifo = \"" + fifo(directory) + "\"");
+      spec.addMemberConfigLine(
+          name, "promotion.notify-fifo = \"" + notifyFifoPath(directory) + "\"");
       spec.memberEnvironment(
           name, "JAVA_HOME", createJavaHomeLink(Path.of(directory + "-java")).toString());
     }
@@ -85,11 +86,11 @@ public final class KeepalivedExample {
   /**
    * Returns the FIFO through which keepalived reports VRRP state changes to the member's daemon.
    */
-  public static Path fifo(DaemonMember member) {
-    return fifo(member.directory());
+  public static Path notifyFifoPath(DaemonMember member) {
+    return notifyFifoPath(member.directory());
   }
 
-  private static Path fifo(Path directory) {
+  private static Path notifyFifoPath(Path directory) {
     return directory.resolve("keepalived.fifo");
   }
 
@@ -105,17 +106,19 @@ public final class KeepalivedExample {
         replaceRequired(
             text,
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
-            "vrrp_notify_fifo " + fifo(directory));
-    text = replaceRequired(text, " process ssyncd\n", trackProcessLines(directory + "-java"));
+            "vrrp_notify_fifo " + notifyFifoPath(directory));
+    text =
+        replaceRequired(text, " process ssyncd\n", formatTrackProcessConfig(directory + "-java"));
     if (text.contains(" process pound\n")) {
-      text = replaceRequired(text, " process pound\n", trackProcessLines(directory + "-pound"));
+      text =
+          replaceRequired(text, " process pound\n", formatTrackProcessConfig(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
       text =
           replaceRequired(
               text, "file \"/run/ssyncd/ready\"", "file \"" + member.trackFile() + "\"");
     }
-    return withHeartbeatCheck(
+    return installHeartbeatCheckScript(
         text.replace("/run/ssyncd/ready.alive", member.trackFile() + ".alive")
             .replace("/run/ssyncd/keepalived.fifo.alive", member.trackFile() + ".alive"),
         directory);
@@ -125,7 +128,7 @@ public final class KeepalivedExample {
    * Adapts the example keepalived.conf to the ssyncd setting {@code promotion.gate = priority}, by
    * changing the track file's initial value and weight.
    */
-  public static String forPriorityGate(String example) {
+  public static String adaptToPriorityPromotionGate(String example) {
     return replaceRequired(
         replaceRequired(example, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",
@@ -136,7 +139,7 @@ public final class KeepalivedExample {
    * Copies the distribution's {@code ssyncd-alive} check script into the directory, and returns the
    * keepalived configuration changed to run that copy.
    */
-  public static String withHeartbeatCheck(String example, Path directory) {
+  public static String installHeartbeatCheckScript(String example, Path directory) {
     String installed = "script \"/etc/keepalived/ssyncd-alive ";
     if (!example.contains(installed)) {
       return example;
@@ -155,7 +158,7 @@ public final class KeepalivedExample {
     return example.replace(installed, "script \"" + copy + " ");
   }
 
-  private static String trackProcessLines(String java) {
+  private static String formatTrackProcessConfig(String java) {
     return " process \"" + java + "/bin/java\"\n    full_command\n";
   }
 

@@ -48,7 +48,7 @@ public final class L4Farm implements AutoCloseable {
       throws IOException, InterruptedException {
     L4Farm farm = new L4Farm();
     try {
-      farm.build(balancers);
+      farm.setUpNetwork(balancers);
       return farm;
     } catch (IOException | InterruptedException | RuntimeException e) {
       farm.close();
@@ -56,7 +56,8 @@ public final class L4Farm implements AutoCloseable {
     }
   }
 
-  private void build(List<NetworkNamespace> balancers) throws IOException, InterruptedException {
+  private void setUpNetwork(List<NetworkNamespace> balancers)
+      throws IOException, InterruptedException {
     for (String bridge : List.of("front", "back")) {
       bridges.run("ip", "link", "add", bridge, "type", "bridge");
       bridges.run("ip", "link", "set", bridge, "up");
@@ -70,7 +71,7 @@ public final class L4Farm implements AutoCloseable {
     NetworkNamespace backends = createNamespace();
     connectToBridge(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");
     for (String second : List.of("10.1.0.12/24", "2001:db8:1::12/64")) {
-      changeAddress(backends, "add", second, "back");
+      addOrDeleteIpAddress(backends, "add", second, "back");
     }
     for (int i = 0; i < balancers.size(); i++) {
       NetworkNamespace balancer = balancers.get(i);
@@ -102,11 +103,11 @@ public final class L4Farm implements AutoCloseable {
     bridges.run("ip", "link", "set", port, "master", bridge, "up");
     host.run("ip", "link", "set", bridge, "up");
     for (String address : addresses) {
-      changeAddress(host, "add", address, bridge);
+      addOrDeleteIpAddress(host, "add", address, bridge);
     }
   }
 
-  private static void changeAddress(
+  private static void addOrDeleteIpAddress(
       NetworkNamespace host, String change, String address, String device)
       throws IOException, InterruptedException {
     List<String> command = new ArrayList<>(List.of("ip", "addr", change, address, "dev", device));
@@ -125,15 +126,15 @@ public final class L4Farm implements AutoCloseable {
 
   /** Adds the VIP to the balancer and flushes the clients' neighbour cache. */
   public void assignVip(NetworkNamespace balancer) throws IOException, InterruptedException {
-    changeAddress(balancer, "add", VIP4 + "/32", "front");
-    changeAddress(balancer, "add", VIP6 + "/128", "front");
+    addOrDeleteIpAddress(balancer, "add", VIP4 + "/32", "front");
+    addOrDeleteIpAddress(balancer, "add", VIP6 + "/128", "front");
     clients.run("ip", "neigh", "flush", "all");
   }
 
   /** Removes the VIP from the balancer. */
   public void releaseVip(NetworkNamespace balancer) throws IOException, InterruptedException {
-    changeAddress(balancer, "del", VIP4 + "/32", "front");
-    changeAddress(balancer, "del", VIP6 + "/128", "front");
+    addOrDeleteIpAddress(balancer, "del", VIP4 + "/32", "front");
+    addOrDeleteIpAddress(balancer, "del", VIP6 + "/128", "front");
   }
 
   /** Returns the given numbers of IPv4 and IPv6 client addresses, IPv4 first. */

@@ -60,7 +60,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
    * Returns the received xt_recent entries as a map from {@code "table address"} to the TTL and
    * timestamps, oldest first.
    */
-  public synchronized SortedMap<String, String> entries() {
+  public synchronized SortedMap<String, String> recentEntries() {
     return new TreeMap<>(entries);
   }
 

@@ -42,7 +42,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     this.server = new ServerSocket();
     server.bind(new InetSocketAddress(this.address, 0));
     this.port = server.getLocalPort();
-    accept();
+    startAcceptThread();
   }
 
   /** Starts a simulated master on a free port of the given address. */
@@ -95,7 +95,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       server = new ServerSocket();
       server.setReuseAddress(true);
       server.bind(new InetSocketAddress(address, port));
-      accept();
+      startAcceptThread();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -168,7 +168,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
         });
   }
 
-  private void accept() {
+  private void startAcceptThread() {
     ServerSocket now = server;
     Thread thread =
         new Thread(
@@ -177,7 +177,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
                 try {
                   Socket backup = now.accept();
                   backup.setTcpNoDelay(true);
-                  Thread serving = new Thread(() -> serve(backup), "old-master-backup");
+                  Thread serving =
+                      new Thread(() -> handleBackupConnection(backup), "old-master-backup");
                   serving.setDaemon(true);
                   serving.start();
                 } catch (IOException closed) {
@@ -190,7 +191,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     thread.start();
   }
 
-  private void serve(Socket backup) {
+  private void handleBackupConnection(Socket backup) {
     try {
       byte[] hello = backup.getInputStream().readNBytes(HELLO.length);
       if (!Arrays.equals(hello, HELLO)) {
@@ -198,7 +199,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       }
       synchronized (this) {
         hellos++;
-        dump(backup);
+        sendFullDump(backup);
         backups.add(backup);
       }
     } catch (IOException gone) {
@@ -208,7 +209,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     }
   }
 
-  private void dump(Socket backup) throws IOException {
+  private void sendFullDump(Socket backup) throws IOException {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
     for (byte[] entry : entries.values()) {
       all.writeBytes(entry);
@@ -240,8 +241,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    */
   private static byte[] clearFrame(String farm) {
     byte[] captured = Arrays.copyOf(ProtocolCaptures.bytes("51"), 22);
-    FrameBuilder frame = new FrameBuilder(6).u8(0).lengthPrefixed(farm);
-    frame.bytes(Arrays.copyOfRange(captured, 9, 22));
+    FrameBuilder frame = new FrameBuilder(6).appendByte(0).appendLengthPrefixed(farm);
+    frame.appendBytes(Arrays.copyOfRange(captured, 9, 22));
     return frame.build();
   }
 
@@ -255,10 +256,14 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       String key,
       @Nullable String ip,
       long seconds) {
-    FrameBuilder frame = new FrameBuilder(6).u8(action).lengthPrefixed(farm);
-    frame.id(listener).id(service).id(backend).lengthPrefixed(key);
+    FrameBuilder frame = new FrameBuilder(6).appendByte(action).appendLengthPrefixed(farm);
+    frame
+        .appendTruncatedId(listener)
+        .appendTruncatedId(service)
+        .appendTruncatedId(backend)
+        .appendLengthPrefixed(key);
     if (ip != null) {
-      frame.lengthPrefixed(ip).u64(seconds);
+      frame.appendLengthPrefixed(ip).appendLittleEndianLong(seconds);
     }
     return frame.build();
   }
@@ -269,17 +274,20 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    */
   public static byte[] recentFrame(
       int action, String table, String ip, int ttl, int index, long... jiffies) {
-    FrameBuilder frame = new FrameBuilder(4).u8(action).u8(1);
+    FrameBuilder frame = new FrameBuilder(4).appendByte(action).appendByte(1);
     for (String part : ip.split("\\.", -1)) {
-      frame.u8(Integer.parseInt(part));
+      frame.appendByte(Integer.parseInt(part));
     }
     if (action == 1) {
-      frame.u8(index).u8(ttl).u8(jiffies.length);
+      frame.appendByte(index).appendByte(ttl).appendByte(jiffies.length);
       for (long stamp : jiffies) {
-        frame.u64(stamp);
+        frame.appendLittleEndianLong(stamp);
       }
     }
-    return frame.u8(table.length() + 1).bytes(FrameBuilder.latin1(table)).build();
+    return frame
+        .appendByte(table.length() + 1)
+        .appendBytes(FrameBuilder.encodeLatin1(table))
+        .build();
   }
 
   @Override
@@ -292,35 +300,35 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
     FrameBuilder(int type) {
-      u8(0xef).u8(0xab).u8(type).u8(0).u8(0);
+      appendByte(0xef).appendByte(0xab).appendByte(type).appendByte(0).appendByte(0);
     }
 
-    static byte[] latin1(String text) {
+    static byte[] encodeLatin1(String text) {
       return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
-    FrameBuilder u8(int value) {
+    FrameBuilder appendByte(int value) {
       out.write(value);
       return this;
     }
 
-    FrameBuilder bytes(byte[] bytes) {
+    FrameBuilder appendBytes(byte[] bytes) {
       out.writeBytes(bytes);
       return this;
     }
 
-    FrameBuilder lengthPrefixed(String text) {
-      return u8(text.length()).bytes(latin1(text));
+    FrameBuilder appendLengthPrefixed(String text) {
+      return appendByte(text.length()).appendBytes(encodeLatin1(text));
     }
 
     /** Appends a 32-bit id with only its low byte set, which reproduces a bug of the C++ ssyncd. */
-    FrameBuilder id(int id) {
-      return u8(id).u8(0).u8(0).u8(0);
+    FrameBuilder appendTruncatedId(int id) {
+      return appendByte(id).appendByte(0).appendByte(0).appendByte(0);
     }
 
-    FrameBuilder u64(long value) {
+    FrameBuilder appendLittleEndianLong(long value) {
       for (int i = 0; i < Long.BYTES; i++) {
-        u8((int) (value >>> 8 * i));
+        appendByte((int) (value >>> 8 * i));
       }
       return this;
     }

@@ -18,15 +18,15 @@ record MemberFiles(Path directory) {
     return directory.resolve("ssyncd.conf");
   }
 
-  Path data() {
+  Path dataDirectory() {
     return directory.resolve("data");
   }
 
-  Path control() {
+  Path controlSocket() {
     return directory.resolve("run/ssyncd.sock");
   }
 
-  Path log() {
+  Path logFile() {
     return directory.resolve("ssyncd.log");
   }
 
@@ -63,7 +63,7 @@ record MemberFiles(Path directory) {
     return spec.directory.resolve("tls");
   }
 
-  void write(ClusterSpec spec, String name, List<Host> hosts) throws IOException {
+  void writeConfigFiles(ClusterSpec spec, String name, List<Host> hosts) throws IOException {
     Files.createDirectories(poundDirectory());
     StringBuilder farms = new StringBuilder();
     for (Farm farm : spec.farms.values()) {
@@ -110,8 +110,8 @@ record MemberFiles(Path directory) {
         """
             .formatted(
                 name,
-                data(),
-                control(),
+                dataDirectory(),
+                controlSocket(),
                 spec.electionTimeout.toMillis(),
                 spec.heartbeat.toMillis(),
                 tlsConfigSection(spec, name),

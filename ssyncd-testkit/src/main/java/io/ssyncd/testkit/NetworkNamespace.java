@@ -36,16 +36,16 @@ public final class NetworkNamespace implements AutoCloseable {
   /** Creates a network namespace and brings its loopback interface up. */
   public static NetworkNamespace create() throws IOException, InterruptedException {
     String name = "ssyncd" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
-    execute(List.of("ip", "netns", "add", name));
+    runOnHost(List.of("ip", "netns", "add", name));
     try {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace created = new NetworkNamespace(name, holder);
-      created.awaitHolder();
+      created.awaitKeepAliveProcess();
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
-      execute(List.of("ip", "netns", "del", name));
+      runOnHost(List.of("ip", "netns", "del", name));
       throw e;
     }
   }
@@ -98,7 +98,7 @@ public final class NetworkNamespace implements AutoCloseable {
     List<String> enter = List.of("nsenter", "-t", Long.toString(pid()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
     mount.addAll(List.of("mount", "--bind", directory.toString(), at.toString()));
-    execute(mount);
+    runOnHost(mount);
     return enter;
   }
 
@@ -112,15 +112,15 @@ public final class NetworkNamespace implements AutoCloseable {
    * discard port.
    */
   public void createRecentTable(String table, boolean v6) throws IOException, InterruptedException {
-    changeRecentRule("-A", table, v6);
+    addOrDeleteRecentRule("-A", table, v6);
   }
 
   /** Deletes the table's firewall rule, which also removes the xt_recent table. */
   public void dropRecentTable(String table, boolean v6) throws IOException, InterruptedException {
-    changeRecentRule("-D", table, v6);
+    addOrDeleteRecentRule("-D", table, v6);
   }
 
-  private void changeRecentRule(String what, String table, boolean v6)
+  private void addOrDeleteRecentRule(String what, String table, boolean v6)
       throws IOException, InterruptedException {
     run(
         v6 ? "ip6tables-legacy" : "iptables-legacy",
@@ -168,14 +168,14 @@ public final class NetworkNamespace implements AutoCloseable {
   public String run(String... command) throws IOException, InterruptedException {
     List<String> inside = new ArrayList<>(List.of("ip", "netns", "exec", name));
     inside.addAll(List.of(command));
-    return execute(inside);
+    return runOnHost(inside);
   }
 
   /**
    * Runs the task on a new thread inside the namespace. Sockets and processes that the task opens
    * stay in the namespace, even when other threads use them.
    */
-  public <T> T call(Callable<T> what) throws IOException, InterruptedException {
+  public <T> T callInNamespace(Callable<T> what) throws IOException, InterruptedException {
     FutureTask<T> task =
         new FutureTask<>(
             () -> {
@@ -223,19 +223,19 @@ public final class NetworkNamespace implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     holder.destroyForcibly().waitFor();
-    execute(List.of("ip", "netns", "del", name));
+    runOnHost(List.of("ip", "netns", "del", name));
   }
 
   /**
    * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
    * it open.
    */
-  private void awaitHolder() throws IOException {
+  private void awaitKeepAliveProcess() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
         .ignoreExceptions()
-        .until(() -> !holder.isAlive() || isInside(ours));
+        .until(() -> !holder.isAlive() || hasKeepAliveProcessEnteredNamespace(ours));
     if (!holder.isAlive()) {
       byte[] output = holder.getInputStream().readAllBytes();
       throw new IOException(
@@ -243,13 +243,13 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean isInside(Path ours) throws IOException {
+  private boolean hasKeepAliveProcessEnteredNamespace(Path ours) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ours)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }
 
-  private static String execute(List<String> command) throws IOException, InterruptedException {
+  private static String runOnHost(List<String> command) throws IOException, InterruptedException {
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String output =

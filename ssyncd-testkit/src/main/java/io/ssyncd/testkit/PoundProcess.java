@@ -67,10 +67,11 @@ public interface PoundProcess extends AutoCloseable {
   void delete(int listener, int service, byte[] key) throws IOException;
 
   /** Deletes the sessions of a backend ({@code poundctl -f}). */
-  void flush(int listener, int service, int backend) throws IOException;
+  void deleteBackendSessions(int listener, int service, int backend) throws IOException;
 
   /** Disables or enables a backend ({@code poundctl -b}, {@code -B}). */
-  void disable(int listener, int service, int backend, boolean disabled) throws IOException;
+  void setBackendDisabled(int listener, int service, int backend, boolean disabled)
+      throws IOException;
 
   /**
    * Simulates a backend failure, after which Pound deletes the backend's sessions. The backend must

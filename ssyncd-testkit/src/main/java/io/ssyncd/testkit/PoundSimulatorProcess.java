@@ -50,8 +50,8 @@ public final class PoundSimulatorProcess implements PoundProcess {
     this.arguments = arguments.clone();
     configure(farm);
     this.process = launch();
-    this.responses = reader(process);
-    this.commands = writer(process);
+    this.responses = createStdoutReader(process);
+    this.commands = createStdinWriter(process);
     awaitReady();
   }
 
@@ -100,12 +100,12 @@ public final class PoundSimulatorProcess implements PoundProcess {
     }
   }
 
-  private static BufferedReader reader(Process process) {
+  private static BufferedReader createStdoutReader(Process process) {
     return new BufferedReader(
         new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8));
   }
 
-  private static BufferedWriter writer(Process process) {
+  private static BufferedWriter createStdinWriter(Process process) {
     return new BufferedWriter(
         new OutputStreamWriter(process.getOutputStream(), StandardCharsets.UTF_8));
   }
@@ -151,7 +151,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   /** Returns one named value from the simulator's {@code stats} command. */
-  public String stat(String name) throws IOException {
+  public String readStatistic(String name) throws IOException {
     for (String pair : command("stats").split(" ", -1)) {
       if (pair.startsWith(name + "=")) {
         return pair.substring(name.length() + 1);
@@ -218,8 +218,8 @@ public final class PoundSimulatorProcess implements PoundProcess {
   public void restart() throws IOException {
     killProcess();
     process = launch();
-    responses = reader(process);
-    commands = writer(process);
+    responses = createStdoutReader(process);
+    commands = createStdinWriter(process);
     awaitReady();
   }
 
@@ -255,12 +255,13 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void flush(int listener, int service, int backend) throws IOException {
+  public void deleteBackendSessions(int listener, int service, int backend) throws IOException {
     command("flush " + listener + " " + service + " " + backend);
   }
 
   @Override
-  public void disable(int listener, int service, int backend, boolean disabled) throws IOException {
+  public void setBackendDisabled(int listener, int service, int backend, boolean disabled)
+      throws IOException {
     command((disabled ? "disable " : "enable ") + listener + " " + service + " " + backend);
   }
 

@@ -58,14 +58,14 @@ public final class ProtocolCaptures {
   public static byte[] bytes(String nameOrNumber) {
     for (String name : NAMES) {
       if (name.equals(nameOrNumber) || name.startsWith(nameOrNumber + "_")) {
-        return resource(name + ".bin");
+        return readResource(name + ".bin");
       }
     }
     throw new IllegalArgumentException("no capture " + nameOrNumber);
   }
 
   /** Returns the contents of a file in the resource directory {@code vectors/}. */
-  public static byte[] resource(String file) {
+  public static byte[] readResource(String file) {
     try (InputStream in = ProtocolCaptures.class.getResourceAsStream("/vectors/" + file)) {
       if (in == null) {
         throw new FileNotFoundException("vectors/" + file);

@@ -259,12 +259,13 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void flush(int listener, int service, int backend) throws IOException {
+  public void deleteBackendSessions(int listener, int service, int backend) throws IOException {
     poundctl.run("-f", "" + listener, "" + service, "" + backend);
   }
 
   @Override
-  public void disable(int listener, int service, int backend, boolean disabled) throws IOException {
+  public void setBackendDisabled(int listener, int service, int backend, boolean disabled)
+      throws IOException {
     poundctl.run(disabled ? "-b" : "-B", "" + listener, "" + service, "" + backend);
   }
 

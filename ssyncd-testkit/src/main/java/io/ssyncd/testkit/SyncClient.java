@@ -161,7 +161,7 @@ public final class SyncClient implements Closeable {
     }
     selector.selectedKeys().clear();
     ByteBuffer b = ByteBuffer.allocate(READ_BYTES);
-    int count = readOrEnd(b);
+    int count = readTreatingResetAsEof(b);
     if (count < 0) {
       closedByPeer = true;
       return false;
@@ -170,7 +170,7 @@ public final class SyncClient implements Closeable {
     return true;
   }
 
-  private int readOrEnd(ByteBuffer b) {
+  private int readTreatingResetAsEof(ByteBuffer b) {
     try {
       return channel.read(b);
     } catch (IOException e) {

@@ -105,7 +105,7 @@ public record SyncFrame(
     b.put((byte) name.length).put(name);
     if (action != SYNC_REQUEST) {
       b.putInt(listener).putInt(service).putInt(backend).put((byte) key.length).put(key);
-      if (hasContent(action)) {
+      if (actionHasContentField(action)) {
         b.put((byte) content.length).put(content).putLong(lastAccess);
       }
     }
@@ -145,12 +145,12 @@ public record SyncFrame(
     int service = b.getInt();
     int backend = b.getInt();
     byte[] key = readLengthPrefixed(b);
-    byte[] content = hasContent(action) ? readLengthPrefixed(b) : NONE;
-    long lastAccess = hasContent(action) ? b.getLong() : 0;
+    byte[] content = actionHasContentField(action) ? readLengthPrefixed(b) : NONE;
+    long lastAccess = actionHasContentField(action) ? b.getLong() : 0;
     return new SyncFrame(action, farm, listener, service, backend, key, content, lastAccess);
   }
 
-  private static boolean hasContent(int action) {
+  private static boolean actionHasContentField(int action) {
     return action == ADD || action == UPDATE || action == WRITE;
   }
 

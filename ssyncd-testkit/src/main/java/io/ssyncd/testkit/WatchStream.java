@@ -56,14 +56,14 @@ public final class WatchStream implements AutoCloseable {
         (ControlCall.request("watch").put("reveal", true) + "\n").getBytes(StandardCharsets.UTF_8);
     channel.write(ByteBuffer.wrap(request));
     WatchStream stream = new WatchStream(channel);
-    Thread reader = new Thread(() -> stream.read(listener), "watch " + control);
+    Thread reader = new Thread(() -> stream.readEventsUntilClosed(listener), "watch " + control);
     reader.setDaemon(true);
     reader.start();
     stream.firstItemReceived.join();
     return stream;
   }
 
-  private void read(PutListener listener) {
+  private void readEventsUntilClosed(PutListener listener) {
     try (BufferedReader lines =
         new BufferedReader(Channels.newReader(channel, StandardCharsets.UTF_8))) {
       for (String line = lines.readLine(); line != null; line = lines.readLine()) {

@@ -34,7 +34,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void newConnectionTakesOverEventStreamAndPausesItUntilSyncRequest() throws IOException {
+  void eventsGoToTheNewestConnectionButOnlyAfterASyncRequest() throws IOException {
     SyncClient old = subscribeToEvents();
     SyncClient young = connectAndAwaitAccept("young");
     pound.add(0, 3, key("a"), 1);

@@ -33,14 +33,14 @@ abstract class CrashesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {6, 9, 20, 23})
-  void crashesOnSplitFrameWithLengthFive(int at) throws IOException {
+  void poundCrashesOnFragmentedFrameWhoseLengthFieldIsFive(int at) throws IOException {
     byte[] frame = write(0, 3, 1, "key").encode(5);
     assertCrashesPound(Arrays.copyOf(frame, at), Arrays.copyOfRange(frame, at, frame.length));
   }
 
   @ParameterizedTest
   @ValueSource(ints = {6, 20, 60})
-  void crashesOnSplitFrameWithHighBitInLength(int at) throws IOException {
+  void poundCrashesOnFragmentedFrameWhoseLengthByteExceeds127(int at) throws IOException {
     byte[] frame = write(0, 3, 1, "k".repeat(110)).encode();
     assertThat(frame[3]).isNegative();
     assertCrashesPound(Arrays.copyOf(frame, at), Arrays.copyOfRange(frame, at, frame.length));

@@ -21,6 +21,6 @@ class ProtocolCapturesTest {
 
   @Test
   void controlProtocolCaptureExists() {
-    assertThat(ProtocolCaptures.resource(ProtocolCaptures.CONTROL_PROTOCOL)).isNotEmpty();
+    assertThat(ProtocolCaptures.readResource(ProtocolCaptures.CONTROL_PROTOCOL)).isNotEmpty();
   }
 }

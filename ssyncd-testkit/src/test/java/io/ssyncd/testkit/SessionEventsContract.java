@@ -108,7 +108,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.add(0, 3, key("abc"), 1);
     pound.delete(0, 3, key("abc"));
     pound.add(0, 3, key("A".repeat(127)), 0);
-    pound.flush(0, 3, 0);
+    pound.deleteBackendSessions(0, 3, 0);
 
     List<SyncFrame> events = frames(client, 7);
     assertThat(events).hasSize(7);
@@ -147,7 +147,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.add(0, 3, key("a"), 1);
     frames(client, 1);
 
-    pound.disable(0, 3, 1, true);
+    pound.setBackendDisabled(0, 3, 1, true);
 
     assertThat(client.readFrames(QUIET)).isEmpty();
     assertThat(pound.sessions()).hasSize(1);
@@ -197,7 +197,7 @@ abstract class SessionEventsContract extends PoundConformance {
   }
 
   @Test
-  void theSocketIsForItsOwnerOnly() throws IOException {
+  void sessionSocketHasOwnerOnlyPermissions() throws IOException {
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(pound.socket())))
         .isEqualTo("rwx------");
   }

@@ -59,19 +59,19 @@ class SimulatorProcessTest {
       pound.command("rate 1000 1 r");
       assertThat(pound.command("wait")).isEqualTo("1000");
       assertThat(pound.sessionCount()).isEqualTo(1001);
-      assertThat(pound.stat("deaf")).isEqualTo("false");
+      assertThat(pound.readStatistic("deaf")).isEqualTo("false");
       pound.command("restart-worker");
       assertThat(pound.sessionCount()).isZero();
     }
   }
 
   @Test
-  void aStalledReceiverLeavesConnectionsInTheBacklog(@TempDir Path directory) throws IOException {
+  void stalledSimulatorAcceptsNoConnectionUntilResumed(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm())) {
       pound.command("stall");
       try (SyncClient client = SyncClient.connect(pound.socket())) {
         client.send(ProtocolCaptures.bytes("32"));
-        assertThat(pound.stat("connections")).isEqualTo("0");
+        assertThat(pound.readStatistic("connections")).isEqualTo("0");
         pound.command("resume");
         Awaitility.await().until(() -> pound.sessionCount() == 1);
       }
@@ -88,7 +88,7 @@ class SimulatorProcessTest {
               client.requestDump(
                   Fixture.FARM, 100_000, Duration.ofSeconds(60), Duration.ofMillis(200)))
           .hasSize(100_000);
-      assertThat(pound.stat("sent")).isEqualTo("100000");
+      assertThat(pound.readStatistic("sent")).isEqualTo("100000");
     }
   }
 }

@@ -41,7 +41,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void aKeyOf254BytesIsDumpedAsCaptured() throws IOException {
+  void dumpOfSessionWith254ByteKeyMatchesCapturedBytes() throws IOException {
     SyncFrame captured = SyncFrame.parse(ProtocolCaptures.bytes("36")).get(0);
     SyncFrame sent = SyncFrame.write(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
@@ -72,7 +72,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void capturedUnterminatedKeyIsCorrupted() throws IOException {
+  void poundCorruptsKeyWithoutTrailingNulFromCapturedWriteFrame() throws IOException {
     SyncFrame session = only(writeAndDump(ProtocolCaptures.bytes("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
@@ -80,7 +80,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void unterminatedKeysOfOtherLengthsAreStoredIntact(int size) throws IOException {
+  void keyWithoutTrailingNulIsStoredIntactIfItDoesNotFillItsHeapBlock(int size) throws IOException {
     byte[] text = key("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -136,7 +136,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void ignoresFarmNameAndContentOfAWrite() throws IOException {
+  void poundIgnoresFarmNameAndBackendAddressFieldsOfAWriteFrame() throws IOException {
     SyncFrame frame = SyncFrame.write("another", 0, 3, 1, "k", 1_900_000_000);
 
     SyncFrame session = only(writeAndDump(frame.withContent(key("192.0.2.1\0")).encode()));
@@ -147,7 +147,7 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void acceptsWritesForDisabledBackend() throws IOException {
-    pound.disable(0, 3, 1, true);
+    pound.setBackendDisabled(0, 3, 1, true);
 
     assertThat(only(writeAndDump(write(0, 3, 1, "k").encode())).backend()).isEqualTo(1);
   }
@@ -166,7 +166,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void reassemblesSplitFrameWithCorrectShortLength() throws IOException {
+  void poundReassemblesShortFragmentedFrameWithCorrectLengthField() throws IOException {
     byte[] frame = write(0, 3, 1, "pieces").encode();
     SyncClient client = connect();
     for (int at = 4; at < frame.length; at += 9) {

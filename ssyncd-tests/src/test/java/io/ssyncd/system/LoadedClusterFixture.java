@@ -30,14 +30,14 @@ public abstract class LoadedClusterFixture {
   @BeforeEach
   void start() {
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .defaultElectionTimeout()
             .addConfigLine("cluster.durability = fsync")
             // Every Pound receives traffic. A new leader must not adopt local sessions, so that an
             // acknowledged session identifies the leader.
             .addConfigLine("http.adopt = never")
             .environment("SSYNCD_JAVA_OPTS", "")
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     cluster.startPounds().start();
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);

@@ -29,7 +29,7 @@ public final class PoundHttpSimulator implements AutoCloseable {
   public PoundHttpSimulator(Host host, Path java) throws IOException {
     command =
         new ProcessBuilder(
-                host.command(
+                host.buildCommandLine(
                     java.toString(),
                     "-Xmx32m",
                     "-XX:TieredStopAtLevel=1",

@@ -20,7 +20,7 @@ public final class CountItem extends ScopeView {
   }
 
   /** Returns one session count for each Pound service of the farm. */
-  public List<CountItem> services() {
+  public List<CountItem> countsPerService() {
     return listOf(field(SERVICES), CountItem::new);
   }
 }

@@ -14,7 +14,7 @@ public final class DataActionResponse extends JsonView {
     return string("set");
   }
 
-  public String generation() {
+  public String snapshotName() {
     return string("generation");
   }
 
@@ -23,6 +23,6 @@ public final class DataActionResponse extends JsonView {
   }
 
   public List<String> droppedNames() {
-    return strings("dropped");
+    return stringListField("dropped");
   }
 }

@@ -35,7 +35,7 @@ public final class DataStatusResponse extends JsonView {
       return string(LIVE);
     }
 
-    public boolean isLiveOnLeader() {
+    public boolean isWritableOnLeader() {
       return field("serving").asBoolean();
     }
 
@@ -44,7 +44,7 @@ public final class DataStatusResponse extends JsonView {
     }
 
     /** Returns the snapshots, oldest first. */
-    public List<Generation> generations() {
+    public List<Generation> snapshots() {
       return listOf(field("generations"), Generation::new);
     }
 
@@ -54,11 +54,11 @@ public final class DataStatusResponse extends JsonView {
 
     /** Returns the members on which replication of the dataset is failing. */
     public List<String> failingMembers() {
-      return strings("failing");
+      return stringListField("failing");
     }
 
     public List<String> preservedCopies() {
-      return strings("aside");
+      return stringListField("aside");
     }
   }
 
@@ -98,7 +98,7 @@ public final class DataStatusResponse extends JsonView {
       return string("state");
     }
 
-    public String generation() {
+    public String snapshotName() {
       return string("holds", "-");
     }
 

@@ -28,7 +28,7 @@ public final class DiffResponse extends JsonView {
    * records.
    */
   public List<String> otherDifferences() {
-    return strings("rest");
+    return stringListField("rest");
   }
 
   public List<RecordPair> records() {
@@ -60,11 +60,11 @@ public final class DiffResponse extends JsonView {
       return string("result");
     }
 
-    public long firstCount() {
+    public long recordCountOnFirstMember() {
       return field(RECORDS).path(0).asLong();
     }
 
-    public long secondCount() {
+    public long recordCountOnSecondMember() {
       return field(RECORDS).path(1).asLong();
     }
   }
@@ -79,11 +79,11 @@ public final class DiffResponse extends JsonView {
       super(json);
     }
 
-    public RecordView first() {
+    public RecordView recordOnFirstMember() {
       return new RecordView(field("first"));
     }
 
-    public RecordView second() {
+    public RecordView recordOnSecondMember() {
       return new RecordView(field("second"));
     }
   }

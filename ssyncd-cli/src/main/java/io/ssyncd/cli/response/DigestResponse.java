@@ -13,7 +13,7 @@ public final class DigestResponse extends JsonView {
     super(json);
   }
 
-  public long index() {
+  public long logIndex() {
     return field("index").asLong();
   }
 
@@ -56,15 +56,15 @@ public final class DigestResponse extends JsonView {
     }
 
     /** Returns the outcome, such as {@code equal} or {@code differs}. */
-    public String result() {
+    public String comparisonResult() {
       return string("result");
     }
 
-    public boolean hasRecords() {
+    public boolean hasRecordCount() {
       return json().hasNonNull(RECORDS);
     }
 
-    public long records() {
+    public long recordCount() {
       return field(RECORDS).asLong();
     }
 

@@ -48,17 +48,17 @@ public final class FilesDiffResponse extends JsonView {
       return string("path");
     }
 
-    public String change() {
+    public String changeType() {
       return string("change");
     }
 
     /** Returns the attributes that differ, such as {@code content}. */
     public List<String> changedAttributes() {
-      return strings("what");
+      return stringListField("what");
     }
 
-    public List<String> lines() {
-      return strings("lines");
+    public List<String> diffLines() {
+      return stringListField("lines");
     }
 
     /** Returns why the content is not shown, or an empty string. */

@@ -18,18 +18,18 @@ public final class FilesDismissResponse extends JsonView {
     return string("set");
   }
 
-  public List<Dismissal> members() {
-    return listOf(field("members"), Dismissal::new);
+  public List<MemberDismissResult> members() {
+    return listOf(field("members"), MemberDismissResult::new);
   }
 
   /**
    * The outcome of {@code ssyncdctl files dismiss} on one member that has conflict copies (saved
    * copies of local edits that ssyncd overwrote).
    */
-  public static final class Dismissal extends JsonView {
+  public static final class MemberDismissResult extends JsonView {
     private static final String ERROR = "error";
 
-    Dismissal(JsonNode json) {
+    MemberDismissResult(JsonNode json) {
       super(json);
     }
 

@@ -19,14 +19,14 @@ public final class HandoverResponse extends JsonView {
     return string(SUCCESSOR, "");
   }
 
-  public boolean hasOverriddenRefusal() {
+  public boolean wasForcedDespiteRefusal() {
     return json().hasNonNull(FORCED);
   }
 
   /**
    * Returns the reason for which the daemon would have refused the command without {@code --force}.
    */
-  public String overriddenRefusal() {
+  public String refusalReasonIgnoredByForce() {
     return string(FORCED);
   }
 

@@ -22,14 +22,14 @@ public final class ImportResponse extends JsonView {
     return field("connected").asBoolean();
   }
 
-  public long connections() {
+  public long connectionCount() {
     return field("connections").asLong();
   }
 
   /**
    * Returns whether the import has received all records that the legacy C++ master already held.
    */
-  public boolean complete() {
+  public boolean hasReceivedAllRecords() {
     return field("complete").asBoolean();
   }
 
@@ -46,7 +46,7 @@ public final class ImportResponse extends JsonView {
   }
 
   public List<String> notes() {
-    return strings("notes");
+    return stringListField("notes");
   }
 
   public KindCounts countsFor(String kind) {
@@ -64,15 +64,15 @@ public final class ImportResponse extends JsonView {
       return field("frames").asLong();
     }
 
-    public long added() {
+    public long addedRecordCount() {
       return field("added").asLong();
     }
 
-    public long updated() {
+    public long updatedRecordCount() {
       return field("updated").asLong();
     }
 
-    public long unchanged() {
+    public long unchangedRecordCount() {
       return field("unchanged").asLong();
     }
 
@@ -88,7 +88,7 @@ public final class ImportResponse extends JsonView {
       return field("older").asLong();
     }
 
-    public long expired() {
+    public long expiredRecordCount() {
       return field("expired").asLong();
     }
 

@@ -51,11 +51,11 @@ abstract class JsonView {
     return value.isNumber() ? OptionalLong.of(value.asLong()) : OptionalLong.empty();
   }
 
-  final List<String> strings(String name) {
+  final List<String> stringListField(String name) {
     return listOf(field(name), JsonNode::asText);
   }
 
-  final List<Long> longs(String name) {
+  final List<Long> longListField(String name) {
     return listOf(field(name), JsonNode::asLong);
   }
 

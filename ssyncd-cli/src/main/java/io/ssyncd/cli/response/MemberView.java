@@ -33,7 +33,7 @@ public final class MemberView extends JsonView {
     return field("reachable").asBoolean();
   }
 
-  public boolean witness() {
+  public boolean isWitness() {
     return field("witness").asBoolean();
   }
 
@@ -41,7 +41,7 @@ public final class MemberView extends JsonView {
    * Returns whether the member votes in elections, which it does not while it is joining. Returns
    * true if the field is missing.
    */
-  public boolean voter() {
+  public boolean isVoter() {
     return field("voter").asBoolean(true);
   }
 
@@ -98,7 +98,7 @@ public final class MemberView extends JsonView {
     }
 
     /** Returns false if the member runs a release that does not report readiness. */
-    public boolean reported() {
+    public boolean isReportedByMember() {
       return field("reported").asBoolean(true);
     }
 
@@ -123,7 +123,7 @@ public final class MemberView extends JsonView {
     }
 
     /** Returns whether the operator's configuration deliberately causes this readiness problem. */
-    public boolean deliberate() {
+    public boolean isCausedByConfiguration() {
       return field("deliberate").asBoolean();
     }
 

@@ -26,7 +26,7 @@ public final class PurgeResponse extends JsonView {
    * Returns the local kernel tables and maps from which the purged records could not be removed.
    */
   public List<String> unpurgedLocalTables() {
-    return strings("stays");
+    return stringListField("stays");
   }
 
   /**
@@ -39,15 +39,15 @@ public final class PurgeResponse extends JsonView {
     }
 
     public List<String> finishedMembers() {
-      return strings("done");
+      return stringListField("done");
     }
 
     public List<String> pendingMembers() {
-      return strings("open");
+      return stringListField("open");
     }
 
     public List<String> unreachableMembers() {
-      return strings("away");
+      return stringListField("away");
     }
   }
 }

@@ -67,7 +67,7 @@ public class RecordView extends ScopeView {
     return json().has(LISTENER);
   }
 
-  public long listener() {
+  public long listenerIndex() {
     return field(LISTENER).asLong();
   }
 
@@ -83,7 +83,7 @@ public class RecordView extends ScopeView {
     return json().has(SERVICE);
   }
 
-  public long service() {
+  public long serviceIndex() {
     return field(SERVICE).asLong();
   }
 
@@ -104,7 +104,7 @@ public class RecordView extends ScopeView {
     return json().has(BACKEND);
   }
 
-  public long backend() {
+  public long backendIndex() {
     return field(BACKEND).asLong();
   }
 
@@ -121,12 +121,12 @@ public class RecordView extends ScopeView {
     return field("backendHere").asBoolean(true);
   }
 
-  public boolean hasData() {
+  public boolean hasNftElementValue() {
     return json().has(DATA);
   }
 
   /** Returns the value of an nftables element, such as a packet mark. */
-  public String data() {
+  public String nftElementValue() {
     return string(DATA);
   }
 
@@ -141,7 +141,7 @@ public class RecordView extends ScopeView {
 
   /** Returns the packet timestamps of an xt_recent entry, in milliseconds since 1970. */
   public List<Long> packetTimestampsMs() {
-    return longs(STAMPS_MS);
+    return longListField(STAMPS_MS);
   }
 
   public long lastSeenMs() {
@@ -152,12 +152,12 @@ public class RecordView extends ScopeView {
     return field("ttl").asInt();
   }
 
-  public boolean hasText() {
+  public boolean hasFormattedValue() {
     return json().has(TEXT);
   }
 
   /** Returns the record's value as text that the daemon has formatted for display. */
-  public String text() {
+  public String formattedValue() {
     return string(TEXT);
   }
 

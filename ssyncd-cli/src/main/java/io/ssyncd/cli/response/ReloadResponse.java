@@ -12,18 +12,18 @@ public final class ReloadResponse extends JsonView {
 
   /** Returns the configuration keys whose new values are in effect. */
   public List<String> appliedKeys() {
-    return strings("taken");
+    return stringListField("taken");
   }
 
   public List<String> keysNeedingRestart() {
-    return strings("restart");
+    return stringListField("restart");
   }
 
   public List<String> failures() {
-    return strings("failed");
+    return stringListField("failed");
   }
 
   public List<String> warnings() {
-    return strings("warnings");
+    return stringListField("warnings");
   }
 }

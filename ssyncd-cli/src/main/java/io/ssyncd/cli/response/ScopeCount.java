@@ -9,7 +9,7 @@ public final class ScopeCount extends ScopeView {
     super(json);
   }
 
-  public long records() {
+  public long recordCount() {
     return field("records").asLong();
   }
 }

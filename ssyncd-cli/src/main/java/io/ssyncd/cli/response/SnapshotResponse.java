@@ -19,7 +19,7 @@ public final class SnapshotResponse extends JsonView {
     return string("member");
   }
 
-  public long index() {
+  public long logIndex() {
     return field("index").asLong();
   }
 

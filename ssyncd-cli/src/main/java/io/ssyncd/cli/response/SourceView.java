@@ -16,15 +16,15 @@ public final class SourceView extends ScopeView {
     super(json);
   }
 
-  public boolean started() {
+  public boolean isReplicationStarted() {
     return field("started").asBoolean();
   }
 
-  public boolean ingesting() {
+  public boolean isReplicatingLocalChanges() {
     return field("ingesting").asBoolean();
   }
 
-  public boolean hasConnected() {
+  public boolean hasConnectionStatus() {
     return json().has(CONNECTED);
   }
 

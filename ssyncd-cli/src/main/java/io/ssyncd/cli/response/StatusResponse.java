@@ -48,7 +48,7 @@ public final class StatusResponse extends ClusterView {
     return listOf(field(SINKS), Sink::new);
   }
 
-  public List<FileSetSummary> files() {
+  public List<FileSetSummary> fileSetSummaries() {
     return listOf(field("files"), FileSetSummary::new);
   }
 
@@ -58,7 +58,7 @@ public final class StatusResponse extends ClusterView {
 
   /** Returns the members that have not been upgraded yet. */
   public List<String> membersAwaitingUpgrade() {
-    return strings("awaited");
+    return stringListField("awaited");
   }
 
   /**
@@ -66,7 +66,7 @@ public final class StatusResponse extends ClusterView {
    * with the source at position {@code index} in {@link #sources}. Returns an empty view if that
    * source has no sink.
    */
-  public Sink sinkAt(int index) {
+  public Sink sinkForSourceAt(int index) {
     return new Sink(field(SINKS).path(index));
   }
 
@@ -201,7 +201,7 @@ public final class StatusResponse extends ClusterView {
 
     /** Returns the members whose files differ. */
     public List<String> differingMembers() {
-      return strings("apart");
+      return stringListField("apart");
     }
   }
 }

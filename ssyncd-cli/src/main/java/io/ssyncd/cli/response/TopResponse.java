@@ -17,7 +17,7 @@ public final class TopResponse extends ClusterView {
     return timestamp("at");
   }
 
-  public long changes() {
+  public long totalRecordChanges() {
     return field("changes").asLong();
   }
 
@@ -25,7 +25,7 @@ public final class TopResponse extends ClusterView {
     return listOf(field("feeds"), SourceView::new);
   }
 
-  public List<ScopeCount> scopes() {
+  public List<ScopeCount> recordCountsByScope() {
     return listOf(field("scopes"), ScopeCount::new);
   }
 
@@ -49,7 +49,7 @@ public final class TopResponse extends ClusterView {
       super(json);
     }
 
-    public long sessions() {
+    public long sessionCount() {
       return field("sessions").asLong();
     }
   }
@@ -83,12 +83,12 @@ public final class TopResponse extends ClusterView {
       return field("leaderlessMs").asLong();
     }
 
-    public boolean hasTimeToIngest() {
+    public boolean hasReplicationStartDelay() {
       return json().hasNonNull(INGESTING_MS);
     }
 
     /** Returns how many milliseconds the new leader took to begin replicating its local changes. */
-    public long timeToIngestMs() {
+    public long replicationStartDelayMs() {
       return field(INGESTING_MS).asLong();
     }
   }

@@ -23,7 +23,7 @@ public final class WriteResponse extends JsonView {
     return field("dryRun").asBoolean();
   }
 
-  public long index() {
+  public long logIndex() {
     return field("index").asLong();
   }
 
@@ -52,11 +52,11 @@ public final class WriteResponse extends JsonView {
   }
 
   public List<String> notes() {
-    return strings("notes");
+    return stringListField("notes");
   }
 
   public List<String> errors() {
-    return strings("errors");
+    return stringListField("errors");
   }
 
   /** Returns the number of errors of each record kind. A 1.0.0 daemon sends none. */
@@ -71,24 +71,24 @@ public final class WriteResponse extends JsonView {
       super(json);
     }
 
-    public OptionalLong applied() {
+    public OptionalLong appliedRecordCount() {
       return optionalLong("applied");
     }
 
-    public OptionalLong unchanged() {
+    public OptionalLong unchangedRecordCount() {
       return optionalLong("unchanged");
     }
 
-    public OptionalLong removed() {
+    public OptionalLong removedRecordCount() {
       return optionalLong("removed");
     }
 
-    public OptionalLong refused() {
+    public OptionalLong refusedRecordCount() {
       return optionalLong("refused");
     }
 
     /** Returns how many records failed verification. */
-    public OptionalLong failedVerification() {
+    public OptionalLong failedVerificationCount() {
       return optionalLong("mismatched");
     }
 
@@ -103,16 +103,16 @@ public final class WriteResponse extends JsonView {
     }
 
     public List<String> examples() {
-      return strings("examples");
+      return stringListField("examples");
     }
 
     /** Returns a sample of what a dry run would do. */
     public List<String> plannedChanges() {
-      return strings("planned");
+      return stringListField("planned");
     }
 
     public List<String> notes() {
-      return strings("notes");
+      return stringListField("notes");
     }
   }
 }

@@ -62,19 +62,19 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   }
 
   /** Accepts a record kind or the word {@code mode}, as in {@code ssyncdctl show mode}. */
-  public static final class OrMode extends RecordKindArgument {
+  public static final class KindOrModeArgument extends RecordKindArgument {
     public static final String MODE = "mode";
 
-    OrMode() {
+    KindOrModeArgument() {
       super(Stream.of(MODE));
     }
   }
 
   /** Accepts a record kind or the word {@code all}, as in {@code ssyncdctl write all}. */
-  public static final class OrAll extends RecordKindArgument {
+  public static final class KindOrAllArgument extends RecordKindArgument {
     public static final String ALL = "all";
 
-    OrAll() {
+    KindOrAllArgument() {
       super(Stream.of(ALL));
     }
   }

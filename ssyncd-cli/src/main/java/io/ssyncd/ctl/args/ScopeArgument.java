@@ -29,8 +29,8 @@ public final class ScopeArgument {
     boolean legacyForm =
         words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
     if ((words.size() > 1 && !legacyForm)
-        || kind.equals(RecordKindArgument.OrAll.ALL)
-        || kind.equals(RecordKindArgument.OrMode.MODE)) {
+        || kind.equals(RecordKindArgument.KindOrAllArgument.ALL)
+        || kind.equals(RecordKindArgument.KindOrModeArgument.MODE)) {
       throw new ControlException(
           ExitCode.USAGE,
           "usage",

@@ -70,8 +70,8 @@ public final class DrainCommand extends BaseCommand {
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    if (handover.hasOverriddenRefusal()) {
-      context.err().println(TerminalEscaper.escape(handover.overriddenRefusal()));
+    if (handover.wasForcedDespiteRefusal()) {
+      context.err().println(TerminalEscaper.escape(handover.refusalReasonIgnoredByForce()));
     }
     return response.exitCode();
   }

@@ -87,8 +87,8 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.hasOverriddenRefusal()) {
-      context.err().println(TerminalEscaper.escape(handover.overriddenRefusal()));
+    if (handover.wasForcedDespiteRefusal()) {
+      context.err().println(TerminalEscaper.escape(handover.refusalReasonIgnoredByForce()));
     }
     return response.exitCode();
   }

@@ -32,7 +32,7 @@ final class DataPullCommand extends BaseCommand {
     return context.printResponse(
         context.sendWithProgress(request, "pulling " + set),
         json ->
-            DatasetText.formatGenerationResult(
+            DatasetText.formatSnapshotResult(
                 new DataActionResponse(json),
                 "this member's replica is now at snapshot generation"));
   }

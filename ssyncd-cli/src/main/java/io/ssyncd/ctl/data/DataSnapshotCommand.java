@@ -34,7 +34,7 @@ final class DataSnapshotCommand extends BaseCommand {
     return context.printResponse(
         context.sendWithProgress(request, "taking a snapshot of " + set),
         json ->
-            DatasetText.formatGenerationResult(
+            DatasetText.formatSnapshotResult(
                 new DataActionResponse(json), "the newest snapshot of the dataset is"));
   }
 }

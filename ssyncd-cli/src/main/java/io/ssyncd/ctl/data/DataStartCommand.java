@@ -45,7 +45,7 @@ final class DataStartCommand extends BaseCommand {
     return context.printResponse(
         context.sendWithProgress(request, "starting " + set),
         json ->
-            DatasetText.formatGenerationResult(
+            DatasetText.formatSnapshotResult(
                 new DataActionResponse(json),
                 "the dataset is now live (writable) on this member; replication starts from"
                     + " snapshot"));

@@ -67,7 +67,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
 
   void printFinalReport(ObjectNode report) {
     done = true;
-    print(report);
+    printImportReport(report);
   }
 
   /**
@@ -94,11 +94,11 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     }
     ObjectNode report = lastReport;
     if (!done && report != null) {
-      print(report);
+      printImportReport(report);
     }
   }
 
-  private void print(ObjectNode report) {
+  private void printImportReport(ObjectNode report) {
     if (terminal) {
       context.err().print(ERASE_LINE);
       context.err().flush();
@@ -117,7 +117,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
             report.connected() ? "connected" : "not connected",
             countRecordsOfKind(report, "http"),
             countRecordsOfKind(report, "recent"),
-            report.complete() ? "up to date" : "receiving existing records",
+            report.hasReceivedAllRecords() ? "up to date" : "receiving existing records",
             report.elapsedSeconds());
   }
 
@@ -136,9 +136,9 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
         "legacy master %s: %s, %d s, %s"
             .formatted(
                 TerminalEscaper.escape(report.legacyMasterAddress()),
-                formatConnectionCount(report.connections()),
+                formatConnectionCount(report.connectionCount()),
                 report.elapsedSeconds(),
-                report.complete() ? "all records received" : "transfer INCOMPLETE"));
+                report.hasReceivedAllRecords() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
       KindCounts counts = report.countsFor(kind);
       lines.add(
@@ -146,12 +146,12 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
               .formatted(
                   kind,
                   counts.messageCount(),
-                  counts.added(),
-                  counts.updated(),
-                  counts.unchanged(),
+                  counts.addedRecordCount(),
+                  counts.updatedRecordCount(),
+                  counts.unchangedRecordCount(),
                   counts.skippedRefreshes(),
                   counts.outdatedMessages(),
-                  counts.expired()));
+                  counts.expiredRecordCount()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
               .formatted(

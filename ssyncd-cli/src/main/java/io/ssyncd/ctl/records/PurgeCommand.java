@@ -150,11 +150,11 @@ public final class PurgeCommand extends BaseCommand {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
     for (ScopeCount scope : result.scopes()) {
-      sum += scope.records();
+      sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.kind()).append(' ');
       countsByScope.append(TerminalEscaper.escape(scope.scope()));
-      countsByScope.append(' ').append(scope.records());
+      countsByScope.append(' ').append(scope.recordCount());
     }
     return sum + (sum == 1 ? " record" : " records") + countsByScope;
   }

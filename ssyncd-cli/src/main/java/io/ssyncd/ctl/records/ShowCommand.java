@@ -47,12 +47,12 @@ public final class ShowCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|mode",
-      converter = RecordKindArgument.OrMode.class,
-      completionCandidates = RecordKindArgument.OrMode.class,
+      converter = RecordKindArgument.KindOrModeArgument.class,
+      completionCandidates = RecordKindArgument.KindOrModeArgument.class,
       description =
           "The record kind to list. With the argument mode, the command prints this member's role"
               + " instead: master or backup.")
-  private String kindOrMode = RecordKindArgument.OrMode.MODE;
+  private String kindOrMode = RecordKindArgument.KindOrModeArgument.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -67,7 +67,7 @@ public final class ShowCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.parse(scope, kindOrMode);
-    if (kindOrMode.equals(RecordKindArgument.OrMode.MODE)) {
+    if (kindOrMode.equals(RecordKindArgument.KindOrModeArgument.MODE)) {
       DaemonResponse response = context.sendRequest(CliContext.newRequest("mode"));
       if (context.isJson()) {
         context.printVersionedJson(response.result());

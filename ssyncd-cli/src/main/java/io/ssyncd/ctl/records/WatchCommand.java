@@ -91,7 +91,7 @@ public final class WatchCommand extends BaseCommand {
               item -> {
                 context.warnIfSecretsSkipped(item);
                 if (new RecordChangeView(item).hasOp()) {
-                  print(context, item);
+                  printChange(context, item);
                   if (++seen[0] == count) {
                     throw new CountReachedException();
                   }
@@ -103,7 +103,7 @@ public final class WatchCommand extends BaseCommand {
     }
   }
 
-  private static void print(CliContext context, ObjectNode item) {
+  private static void printChange(CliContext context, ObjectNode item) {
     if (context.isJson()) {
       context.printVersionedJson(item);
     } else {

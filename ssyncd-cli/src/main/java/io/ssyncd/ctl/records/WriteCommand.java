@@ -43,12 +43,12 @@ public final class WriteCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|all",
-      converter = RecordKindArgument.OrAll.class,
-      completionCandidates = RecordKindArgument.OrAll.class,
+      converter = RecordKindArgument.KindOrAllArgument.class,
+      completionCandidates = RecordKindArgument.KindOrAllArgument.class,
       description =
           "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
               + " nftables map elements (nft), or all of them.")
-  private String kindOrAll = RecordKindArgument.OrAll.ALL;
+  private String kindOrAll = RecordKindArgument.KindOrAllArgument.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = ScopeArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -76,7 +76,7 @@ public final class WriteCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
-    if (kindOrAll.equals(RecordKindArgument.OrAll.ALL)) {
+    if (kindOrAll.equals(RecordKindArgument.KindOrAllArgument.ALL)) {
       // List the record kinds http and recent explicitly, because every daemon version supports
       // them. The request field "all" makes newer daemons also write their additional record kinds,
       // such as nft.

@@ -41,7 +41,10 @@ final class WriteReportPrinter {
   /** Returns the legacy C++ tool's success or failure line for each record kind. */
   static List<String> legacyResultLines(WriteResponse report, ArrayNode kinds, int exit) {
     return writtenKinds(report, kinds).stream()
-        .map(kind -> legacyResultLine(kind, exit == ExitCode.OK || isComplete(report, kind)))
+        .map(
+            kind ->
+                legacyResultLine(
+                    kind, exit == ExitCode.OK || succeededForKindInPartialWrite(report, kind)))
         .toList();
   }
 
@@ -68,7 +71,7 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean isComplete(WriteResponse report, String kind) {
+  private static boolean succeededForKindInPartialWrite(WriteResponse report, String kind) {
     if (!report.result().equals("partial")) {
       return false;
     }
@@ -77,7 +80,8 @@ final class WriteReportPrinter {
     }
     for (ScopeReport scope : report.scopes()) {
       if (scope.kind().equals(kind)
-          && (scope.refused().orElse(0) > 0 || scope.failedVerification().orElse(0) > 0)) {
+          && (scope.refusedRecordCount().orElse(0) > 0
+              || scope.failedVerificationCount().orElse(0) > 0)) {
         return false;
       }
     }
@@ -120,7 +124,7 @@ final class WriteReportPrinter {
             "%s%s: log index %d, took %d ms%s",
             report.result(),
             report.dryRun() ? " (dry run: nothing was changed)" : "",
-            report.index(),
+            report.logIndex(),
             report.durationMs(),
             report.usedLocalReplica()
                 ? "; the records come from the local replica, which was last known to be up to date"
@@ -149,12 +153,12 @@ final class WriteReportPrinter {
   }
 
   private static String formatCounts(ScopeReport scope, boolean dryRun) {
-    return scope.applied().orElse(0)
+    return scope.appliedRecordCount().orElse(0)
         + (dryRun ? " to write" : " written")
-        + countIfPositive(scope.unchanged(), "already present")
-        + countIfPositive(scope.removed(), dryRun ? "to remove" : "removed")
-        + countIfPositive(scope.refused(), "refused")
-        + countIfPositive(scope.failedVerification(), "failed verification")
+        + countIfPositive(scope.unchangedRecordCount(), "already present")
+        + countIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
+        + countIfPositive(scope.refusedRecordCount(), "refused")
+        + countIfPositive(scope.failedVerificationCount(), "failed verification")
         + countIfPositive(scope.localOnlyCount(), "found only on this host");
   }
 
@@ -167,7 +171,9 @@ final class WriteReportPrinter {
     List<String> planned = scope.plannedChanges();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =
-        scope.applied().orElse(0) + scope.removed().orElse(0) + scope.localOnlyCount().orElse(0);
+        scope.appliedRecordCount().orElse(0)
+            + scope.removedRecordCount().orElse(0)
+            + scope.localOnlyCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

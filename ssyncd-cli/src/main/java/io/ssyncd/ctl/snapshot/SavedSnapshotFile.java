@@ -82,6 +82,6 @@ final class SavedSnapshotFile {
         + " of cluster "
         + TerminalEscaper.escape(saved.cluster())
         + " at log index "
-        + saved.index();
+        + saved.logIndex();
   }
 }

@@ -78,7 +78,7 @@ final class SnapshotShowCommand extends BaseCommand {
             TextGrid.leftColumn(FeedsText.HEADING, 48),
             TextGrid.rightColumn("RECORDS", 12));
     for (ScopeCount each : saved.scopes()) {
-      grid.addRow(each.kind(), each.scope(), each.records());
+      grid.addRow(each.kind(), each.scope(), each.recordCount());
     }
     return SavedSnapshotFile.describe(saved)
         + ", saved by "

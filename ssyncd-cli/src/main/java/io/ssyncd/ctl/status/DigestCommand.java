@@ -48,7 +48,7 @@ public final class DigestCommand extends BaseCommand {
 
   static String formatReport(DigestResponse report) {
     StringBuilder out = new StringBuilder();
-    out.append("Comparison at log index ").append(report.index()).append(": ");
+    out.append("Comparison at log index ").append(report.logIndex()).append(": ");
     out.append(TerminalEscaper.escape(report.result())).append("\n\n");
     appendLine(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
     appendRow(out, "all", "", report.members());
@@ -67,7 +67,7 @@ public final class DigestCommand extends BaseCommand {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
     for (MemberDigest member : members) {
-      String result = member.result();
+      String result = member.comparisonResult();
       agreeingMember = agreeingMember == null && result.equals("equal") ? member : agreeingMember;
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
@@ -83,19 +83,19 @@ public final class DigestCommand extends BaseCommand {
         out,
         kind,
         scope,
-        agreeingMember != null && agreeingMember.hasRecords()
-            ? Long.toString(agreeingMember.records())
+        agreeingMember != null && agreeingMember.hasRecordCount()
+            ? Long.toString(agreeingMember.recordCount())
             : "",
         agreeingMember != null && agreeingMember.hasDigest() ? agreeingMember.digest() : "-",
         results);
   }
 
   private static boolean hasDifferentDigest(MemberDigest member) {
-    return member.result().equals("differs");
+    return member.comparisonResult().equals("differs");
   }
 
   private static String formatMemberDigest(MemberDigest member) {
-    String records = member.hasRecords() ? member.records() + " records, " : "";
+    String records = member.hasRecordCount() ? member.recordCount() + " records, " : "";
     return " (" + records + member.digest() + ")";
   }
 

@@ -106,7 +106,7 @@ final class HostDiagnostics {
    */
   static String runAndCaptureOutput(List<String> command) throws IOException {
     try (ChildProcess child =
-            new ProcessLauncher(command).mergeErrorsIntoOutput().withoutInput().start();
+            new ProcessLauncher(command).mergeErrorsIntoOutput().readInputFromDevNull().start();
         InputStream in = child.process().getInputStream()) {
       child.killAfter(COMMAND_TIMEOUT);
       String text = new String(in.readNBytes(MAX_BYTES), StandardCharsets.UTF_8);

@@ -180,12 +180,12 @@ public final class SupportCommand extends BaseCommand {
             (key, value) ->
                 all.append(key)
                     .append(" = ")
-                    .append(key.startsWith("hooks.") ? withoutArguments(value) : value)
+                    .append(key.startsWith("hooks.") ? stripHookArguments(value) : value)
                     .append('\n'));
     return all.toString();
   }
 
-  private static String withoutArguments(String command) {
+  private static String stripHookArguments(String command) {
     return HOOK_ARGUMENTS.matcher(command).replaceFirst("[$1, ...]");
   }
 

@@ -47,7 +47,9 @@ public final class ColumnText {
       return ".".repeat(width);
     }
     int tail = (width - ELLIPSIS.length()) / 2;
-    return head(shown, width - ELLIPSIS.length() - tail) + ELLIPSIS + tail(shown, tail);
+    return prefixThatFits(shown, width - ELLIPSIS.length() - tail)
+        + ELLIPSIS
+        + suffixThatFits(shown, tail);
   }
 
   /** Escapes and shortens a name for use within a sentence. */
@@ -81,7 +83,7 @@ public final class ColumnText {
     return text.codePoints().map(ColumnText::displayWidth).sum();
   }
 
-  private static String head(String text, int width) {
+  private static String prefixThatFits(String text, int width) {
     int end = 0;
     int used = 0;
     while (end < text.length()) {
@@ -95,7 +97,7 @@ public final class ColumnText {
     return text.substring(0, end);
   }
 
-  private static String tail(String text, int width) {
+  private static String suffixThatFits(String text, int width) {
     int begin = text.length();
     int used = 0;
     while (begin > 0) {

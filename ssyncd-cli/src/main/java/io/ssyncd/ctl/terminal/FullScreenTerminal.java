@@ -30,7 +30,7 @@ public final class FullScreenTerminal implements AutoCloseable {
   private final PrintStream out;
   private final InputStream keys;
   private final String savedSttySettings;
-  private final Thread restore = Threads.newThread("screen", this::restore);
+  private final Thread restore = Threads.newThread("screen", this::restoreTerminal);
   private boolean restored;
 
   private FullScreenTerminal(PrintStream out, InputStream keys, String savedSttySettings) {
@@ -46,8 +46,8 @@ public final class FullScreenTerminal implements AutoCloseable {
    */
   public static FullScreenTerminal open(PrintStream out, InputStream keys)
       throws IOException, InterruptedException {
-    FullScreenTerminal screen = new FullScreenTerminal(out, keys, stty("-g"));
-    stty("-icanon", "-echo", "min", "0", "time", "0");
+    FullScreenTerminal screen = new FullScreenTerminal(out, keys, runStty("-g"));
+    runStty("-icanon", "-echo", "min", "0", "time", "0");
     Runtime.getRuntime().addShutdownHook(screen.restore);
     out.print(ENTER);
     out.flush();
@@ -57,7 +57,7 @@ public final class FullScreenTerminal implements AutoCloseable {
   /** Returns the current terminal height, or 24 if the height is unknown. */
   public int heightInLines() throws InterruptedException {
     try {
-      Matcher size = SIZE.matcher(stty("size"));
+      Matcher size = SIZE.matcher(runStty("size"));
       int lines = size.find() ? Integer.parseInt(size.group(1)) : LINES;
       return lines > 0 ? lines : LINES;
     } catch (IOException e) {
@@ -93,7 +93,7 @@ public final class FullScreenTerminal implements AutoCloseable {
     return false;
   }
 
-  private synchronized void restore() {
+  private synchronized void restoreTerminal() {
     if (restored) {
       return;
     }
@@ -101,7 +101,7 @@ public final class FullScreenTerminal implements AutoCloseable {
     out.print(LEAVE);
     out.flush();
     try {
-      stty(savedSttySettings);
+      runStty(savedSttySettings);
     } catch (IOException e) {
       // The terminal was closed, so its settings cannot be restored.
     } catch (InterruptedException e) {
@@ -111,7 +111,7 @@ public final class FullScreenTerminal implements AutoCloseable {
 
   @Override
   public void close() {
-    restore();
+    restoreTerminal();
     try {
       Runtime.getRuntime().removeShutdownHook(restore);
     } catch (IllegalStateException e) {
@@ -119,7 +119,7 @@ public final class FullScreenTerminal implements AutoCloseable {
     }
   }
 
-  private static String stty(String... arguments) throws IOException, InterruptedException {
+  private static String runStty(String... arguments) throws IOException, InterruptedException {
     List<String> command = new java.util.ArrayList<>(List.of("stty"));
     command.addAll(List.of(arguments));
     Process process =

@@ -30,7 +30,7 @@ public final class DatasetText {
     if (set.isStarted()) {
       out.append(
           WordWrapper.wrap(
-              "", "  ", formatLiveMember(set) + formatNewestSnapshot(set.generations())));
+              "", "  ", formatLiveMember(set) + formatNewestSnapshot(set.snapshots())));
       if (!set.originDescription().isEmpty()) {
         out.append(WordWrapper.wrap("  ", "  ", set.originDescription()));
       }
@@ -67,7 +67,7 @@ public final class DatasetText {
       return name + ": NOT STARTED";
     }
     return name
-        + (set.isLiveOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
+        + (set.isWritableOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
         + set.liveMember();
   }
 
@@ -96,7 +96,7 @@ public final class DatasetText {
           copy.member(),
           copy.reachable() ? "yes" : "NO",
           copy.state(),
-          copy.generation(),
+          copy.snapshotName(),
           formatAge(copy).orElse("-"),
           copy.bytesBehind());
     }
@@ -129,9 +129,9 @@ public final class DatasetText {
   }
 
   /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
-  public static String formatGenerationResult(DataActionResponse result, String words) {
+  public static String formatSnapshotResult(DataActionResponse result, String words) {
     return WordWrapper.wrap(
-        "", "  ", result.datasetName() + ": " + words + " " + result.generation());
+        "", "  ", result.datasetName() + ": " + words + " " + result.snapshotName());
   }
 
   /** Formats the output of {@code ssyncdctl data drop}. */

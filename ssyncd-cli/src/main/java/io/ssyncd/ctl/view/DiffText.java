@@ -31,16 +31,16 @@ public final class DiffText {
           "%-8s %-26s %12d %12d  %s",
           scope.kind(),
           TerminalEscaper.escape(scope.scope()),
-          scope.firstCount(),
-          scope.secondCount(),
+          scope.recordCountOnFirstMember(),
+          scope.recordCountOnSecondMember(),
           scope.result());
     }
     for (String rest : diff.otherDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.records()) {
-      RecordView one = record.first();
-      RecordView two = record.second();
+      RecordView one = record.recordOnFirstMember();
+      RecordView two = record.recordOnSecondMember();
       appendLine(out, "");
       appendLine(out, "%s", formatRecordKey(one.isNull() ? two : one));
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
@@ -61,7 +61,9 @@ public final class DiffText {
     String name = record.hasKeyAlias() ? ", session " + record.keyAlias() : "";
     return scope
         + (record.hasListener()
-            ? TerminalEscaper.escape(SessionLocationText.describe(record)) + name + ", "
+            ? TerminalEscaper.escape(SessionLocationText.describeListenerAndService(record))
+                + name
+                + ", "
             : "")
         + "key "
         + (record.hasVisibleKey() ? TerminalEscaper.escape(record.key()) : "(not shown)");
@@ -71,8 +73,8 @@ public final class DiffText {
     if (record.isNull()) {
       return "-";
     }
-    if (record.hasText()) {
-      return TerminalEscaper.escape(record.text());
+    if (record.hasFormattedValue()) {
+      return TerminalEscaper.escape(record.formattedValue());
     }
     if (record.hasPacketTimestamps()) {
       return "ttl "

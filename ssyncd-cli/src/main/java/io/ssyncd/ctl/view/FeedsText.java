@@ -53,7 +53,9 @@ public final class FeedsText {
    */
   private record Row(String name, long records, SourceView source, Sink sink) {
     boolean hasProblem() {
-      return !source.isAbsent() && source.started() && (!source.connected() || sink.hasLastError());
+      return !source.isAbsent()
+          && source.isReplicationStarted()
+          && (!source.connected() || sink.hasLastError());
     }
   }
 
@@ -82,15 +84,15 @@ public final class FeedsText {
             TextGrid.leftColumn(HEADING, 38),
             TextGrid.rightColumn("RECORDS", 10),
             TextGrid.leftColumn("ON THIS HOST", 30));
-    rows.forEach(row -> grid.addRow(row.name(), row.records(), localState(row)));
+    rows.forEach(row -> grid.addRow(row.name(), row.records(), localStateLabel(row)));
     return grid;
   }
 
-  private static String localState(Row row) {
+  private static String localStateLabel(Row row) {
     if (row.source().isAbsent()) {
       return "";
     }
-    if (!row.source().started()) {
+    if (!row.source().isReplicationStarted()) {
       return "replication stopped";
     }
     if (!row.source().connected()) {
@@ -115,7 +117,7 @@ public final class FeedsText {
           row.name(),
           row.records(),
           !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
-          !hasSource ? "" : ingestState(row.source()),
+          !hasSource ? "" : ingestColumnText(row.source()),
           !hasSource ? "" : row.sink().state(),
           hasSource ? MembersText.numberOrDash(row.source().eventCount()) : "",
           hasSource ? TimeText.formatAgo(row.sink().lastWrite(), now) : "");
@@ -142,11 +144,11 @@ public final class FeedsText {
         : ReplicationRates.kindAndScopeLabel(source);
   }
 
-  private static String ingestState(SourceView source) {
-    if (source.ingesting()) {
+  private static String ingestColumnText(SourceView source) {
+    if (source.isReplicatingLocalChanges()) {
       return "yes";
     }
-    return source.started() ? "no" : "stopped";
+    return source.isReplicationStarted() ? "no" : "stopped";
   }
 
   private List<Row> buildRows() {
@@ -170,16 +172,18 @@ public final class FeedsText {
       rows.add(
           new Row(
               label(source),
-              all ? total(sessions.getOrDefault(kind, Map.of())) : records == null ? 0 : records,
+              all
+                  ? sumCounts(sessions.getOrDefault(kind, Map.of()))
+                  : records == null ? 0 : records,
               source,
-              status.sinkAt(i)));
+              status.sinkForSourceAt(i)));
     }
     unlistedCounts.forEach(
         (name, records) -> rows.add(new Row(name, records, SourceView.absent(), Sink.absent())));
     return rows;
   }
 
-  private static long total(Map<String, Long> counts) {
+  private static long sumCounts(Map<String, Long> counts) {
     long total = 0;
     for (long count : counts.values()) {
       total += count;
@@ -223,11 +227,11 @@ public final class FeedsText {
           grid.addRow(
               TimeText.formatTimestamp(sink.lastWrite()),
               ReplicationRates.kindAndScopeLabel(report),
-              MembersText.numberOrDash(report.applied()),
-              MembersText.numberOrDash(report.unchanged()),
-              MembersText.numberOrDash(report.removed()),
-              MembersText.numberOrDash(report.refused()),
-              MembersText.numberOrDash(report.failedVerification()));
+              MembersText.numberOrDash(report.appliedRecordCount()),
+              MembersText.numberOrDash(report.unchangedRecordCount()),
+              MembersText.numberOrDash(report.removedRecordCount()),
+              MembersText.numberOrDash(report.refusedRecordCount()),
+              MembersText.numberOrDash(report.failedVerificationCount()));
         }
       }
     }

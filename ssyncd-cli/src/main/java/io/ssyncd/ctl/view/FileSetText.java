@@ -2,7 +2,7 @@ package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.response.FileSetVersionView;
 import io.ssyncd.cli.response.FilesDismissResponse;
-import io.ssyncd.cli.response.FilesDismissResponse.Dismissal;
+import io.ssyncd.cli.response.FilesDismissResponse.MemberDismissResult;
 import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
@@ -25,7 +25,7 @@ public final class FileSetText {
     StringBuilder out = new StringBuilder();
     for (FileSetStatus set : status.fileSets()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", headline(set)));
+      out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
       if (set.hasPendingVersion()) {
         FileSetVersionView pending = set.pendingVersion();
         out.append(
@@ -52,7 +52,7 @@ public final class FileSetText {
     return version.state().equals("live");
   }
 
-  private static String headline(FileSetStatus set) {
+  private static String formatHeadline(FileSetStatus set) {
     String name = set.name() + ", " + set.path() + ": ";
     if (!set.hasCurrentVersion()) {
       return name
@@ -125,7 +125,7 @@ public final class FileSetText {
   /** Formats the output of {@code ssyncdctl files dismiss}. */
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
-    for (Dismissal member : result.members()) {
+    for (MemberDismissResult member : result.members()) {
       int count = member.conflictCopyCount();
       String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(

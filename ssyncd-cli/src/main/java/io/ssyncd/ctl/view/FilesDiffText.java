@@ -42,8 +42,8 @@ public final class FilesDiffText {
                 : formatComparisonTarget(baseline));
     out.append("\n+ this host\n");
     for (FileDiff file : diff.files()) {
-      out.append('\n').append(WordWrapper.wrap("", "  ", headline(file)));
-      for (String line : file.lines()) {
+      out.append('\n').append(WordWrapper.wrap("", "  ", formatFileHeadline(file)));
+      for (String line : file.diffLines()) {
         // Diff lines are neither wrapped nor truncated, so that they can be copied.
         out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');
       }
@@ -58,7 +58,7 @@ public final class FilesDiffText {
     return baseline.matches("\\d+") ? "version " + baseline : TerminalEscaper.escape(baseline);
   }
 
-  private static String headline(FileDiff file) {
+  private static String formatFileHeadline(FileDiff file) {
     List<String> changes = new ArrayList<>();
     for (String field : file.changedAttributes()) {
       changes.add(
@@ -78,7 +78,7 @@ public final class FilesDiffText {
         };
     return file.path()
         + ": "
-        + file.change()
+        + file.changeType()
         + (changes.isEmpty() ? "" : ": " + String.join(", ", changes))
         + hidden;
   }

@@ -28,7 +28,7 @@ public final class MembersText {
     for (MemberView member : members) {
       grid.addRowWrappingLastCell(
           member.name(),
-          role(member),
+          roleLabel(member),
           member.state(),
           member.reachable() ? "yes" : "NO",
           numberOrDash(member.appliedIndex()),
@@ -39,8 +39,8 @@ public final class MembersText {
     return grid.toString();
   }
 
-  static String role(MemberView member) {
-    return member.voter() ? member.role() : "joining";
+  static String roleLabel(MemberView member) {
+    return member.isVoter() ? member.role() : "joining";
   }
 
   /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */

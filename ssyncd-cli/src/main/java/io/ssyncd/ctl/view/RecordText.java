@@ -17,7 +17,11 @@ public final class RecordText {
   public static String describeLocationAndKey(RecordView record) {
     String scope = ReplicationRates.kindAndScopeLabel(record);
     if (record.hasListener()) {
-      return scope + ", " + SessionLocationText.describe(record) + ", " + describeKey(record);
+      return scope
+          + ", "
+          + SessionLocationText.describeListenerAndService(record)
+          + ", "
+          + describeKey(record);
     }
     return scope + ", " + (record.hasKey() ? describeKey(record) : record.address());
   }
@@ -48,6 +52,6 @@ public final class RecordText {
           + " to "
           + TimeText.formatTimestamp(record.lastSeenMs());
     }
-    return TerminalEscaper.decodeBytes(record.text());
+    return TerminalEscaper.decodeBytes(record.formattedValue());
   }
 }

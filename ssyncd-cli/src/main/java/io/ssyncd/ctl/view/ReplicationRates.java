@@ -32,12 +32,12 @@ public record ReplicationRates(
       long now = feed.eventCount().orElse(0);
       events.put(
           kindAndScopeLabel(feed),
-          rate(earlier.getOrDefault(kindAndScopeLabel(feed), now), now, seconds));
+          increasePerSecond(earlier.getOrDefault(kindAndScopeLabel(feed), now), now, seconds));
     }
     return new ReplicationRates(
         interval,
-        rate(before.appliedIndex(), after.appliedIndex(), seconds),
-        rate(before.changes(), after.changes(), seconds),
+        increasePerSecond(before.appliedIndex(), after.appliedIndex(), seconds),
+        increasePerSecond(before.totalRecordChanges(), after.totalRecordChanges(), seconds),
         events);
   }
 
@@ -53,7 +53,7 @@ public record ReplicationRates(
     return events.values().stream().mapToDouble(Double::doubleValue).sum();
   }
 
-  private static double rate(long before, long after, double seconds) {
+  private static double increasePerSecond(long before, long after, double seconds) {
     return Math.max(0, after - before) / seconds;
   }
 

@@ -76,7 +76,7 @@ final class StatusHeadline {
       } else if (ReadinessSummary.isInMaintenance(member)) {
         faults.add(name + " is in maintenance mode.");
       } else if (problem.isPresent()) {
-        faults.add(describeFault(name, isLeader, member.witness(), problem.get()));
+        faults.add(describeFault(name, isLeader, member.isWitness(), problem.get()));
       } else if (!isLeader && ReadinessSummary.label(member).equals("ready")) {
         ready.add(name);
       }

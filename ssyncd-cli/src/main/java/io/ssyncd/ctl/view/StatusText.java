@@ -56,7 +56,7 @@ public final class StatusText {
     text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.format(response))).append('\n');
     text.appendSummary();
     if (verbose) {
-      text.appendInternals();
+      text.appendRaftAndKeepalivedDetails();
     }
     if (!status.members().isEmpty()) {
       text.appendMemberTable();
@@ -66,7 +66,7 @@ public final class StatusText {
     }
     text.out.append(FeedsText.format(status, now, maxRows, verbosity));
     text.appendStandbySync(verbose);
-    text.appendFailoverCosts();
+    text.appendExpectedFailoverImpacts();
     text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
   }
@@ -77,7 +77,7 @@ public final class StatusText {
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine("Records ", StatusSummary.describeSync(status, ColumnText::abbreviateName));
-    if (!status.files().isEmpty()) {
+    if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
           "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
     }
@@ -88,7 +88,7 @@ public final class StatusText {
     }
   }
 
-  private void appendInternals() {
+  private void appendRaftAndKeepalivedDetails() {
     appendLabeledLine("State   ", status.role() + ", " + status.state() + formatStateAge());
     appendLabeledLine(
         "Raft    ",
@@ -191,9 +191,9 @@ public final class StatusText {
       if (rows++ < maxRows) {
         grid.addRowWrappingLastCell(
             member.name(),
-            MembersText.role(member),
+            MembersText.roleLabel(member),
             ReadinessSummary.label(member),
-            lastContact(member),
+            formatLastContact(member),
             member.address());
       }
     }
@@ -203,7 +203,7 @@ public final class StatusText {
     out.append('\n').append(grid);
   }
 
-  private String lastContact(MemberView member) {
+  private String formatLastContact(MemberView member) {
     if (isSelf(member)) {
       return "(this host)";
     }
@@ -254,7 +254,7 @@ public final class StatusText {
     }
   }
 
-  private void appendFailoverCosts() {
+  private void appendExpectedFailoverImpacts() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
     costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
     if (costs.size() > maxRows) {

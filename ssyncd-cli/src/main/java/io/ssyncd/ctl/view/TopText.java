@@ -111,7 +111,7 @@ public final class TopText {
       if (rows++ < MAX_MEMBERS) {
         grid.addRow(
             member.name(),
-            MembersText.role(member),
+            MembersText.roleLabel(member),
             member.state(),
             member.reachable() ? "yes" : "NO",
             MembersText.numberOrDash(member.appliedIndex()),
@@ -135,9 +135,9 @@ public final class TopText {
     Map<String, SourceView> feeds = new HashMap<>();
     top.feeds().forEach(feed -> feeds.put(ReplicationRates.kindAndScopeLabel(feed), feed));
     List<Row> all = new ArrayList<>();
-    for (ScopeCount scope : top.scopes()) {
+    for (ScopeCount scope : top.recordCountsByScope()) {
       SourceView feed = feeds.remove(ReplicationRates.kindAndScopeLabel(scope));
-      all.add(new Row(scope, scope.records(), feed == null ? SourceView.absent() : feed));
+      all.add(new Row(scope, scope.recordCount(), feed == null ? SourceView.absent() : feed));
     }
     for (SourceView feed : feeds.values()) {
       all.add(
@@ -154,8 +154,8 @@ public final class TopText {
 
   private long totalRecordsOfKind(String kind) {
     long total = 0;
-    for (ScopeCount scope : top.scopes()) {
-      total += scope.kind().equals(kind) ? scope.records() : 0;
+    for (ScopeCount scope : top.recordCountsByScope()) {
+      total += scope.kind().equals(kind) ? scope.recordCount() : 0;
     }
     return total;
   }
@@ -164,8 +164,9 @@ public final class TopText {
    * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
    * packet marks (nftables maps) or both.
    */
-  private static String targetHeading(List<BackendCount> backends) {
-    long marks = backends.stream().filter(backend -> backend.data().startsWith("0x")).count();
+  private static String backendColumnHeading(List<BackendCount> backends) {
+    long marks =
+        backends.stream().filter(backend -> backend.nftElementValue().startsWith("0x")).count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
@@ -179,12 +180,16 @@ public final class TopText {
             TextGrid.rightColumn("EVENTS/S", 12));
     for (Row row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
       SourceView feed = row.source();
-      boolean hasSourceStatus = feed.hasConnected();
+      boolean hasSourceStatus = feed.hasConnectionStatus();
       grid.addRow(
           FeedsText.label(row.scope()),
           row.records(),
           !hasSourceStatus ? "" : feed.connected() ? "up" : "DOWN",
-          !hasSourceStatus ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
+          !hasSourceStatus
+              ? ""
+              : feed.isReplicatingLocalChanges()
+                  ? "yes"
+                  : feed.isReplicationStarted() ? "no" : "stopped",
           hasSourceStatus
               ? ReplicationRates.formatRate(
                   rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
@@ -204,7 +209,7 @@ public final class TopText {
             TextGrid.leftColumn("FARM OR MAP", 23),
             TextGrid.leftColumn("PORT", 5),
             TextGrid.leftColumn("SERVICE", 16),
-            TextGrid.leftColumn(targetHeading(backends), 24),
+            TextGrid.leftColumn(backendColumnHeading(backends), 24),
             TextGrid.rightColumn("RECORDS", 8));
     int rows = 0;
     for (BackendCount backend : backends) {
@@ -218,7 +223,7 @@ public final class TopText {
                     ? SessionLocationText.serviceLabel(backend)
                     : "not on this host",
             SessionLocationText.backendLabel(backend),
-            backend.sessions());
+            backend.sessionCount());
       }
     }
     out.append(grid);
@@ -250,6 +255,8 @@ public final class TopText {
         + "  "
         + ColumnText.abbreviate(from + change.newLeader(), 24)
         + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
-        + (change.hasTimeToIngest() ? ", ready after " + change.timeToIngestMs() + " ms" : "");
+        + (change.hasReplicationStartDelay()
+            ? ", ready after " + change.replicationStartDelayMs() + " ms"
+            : "");
   }
 }

@@ -55,17 +55,17 @@ final class AddressCheck {
   }
 
   private Optional<Warning> checkMemberAddress(String name, MemberAddress at, boolean spansHosts) {
-    HostLookup.Result result = resultOf(name);
+    HostLookup.Result result = dnsLookupResultOf(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
-      return warning(
+      return newMemberWarning(
           WarningCatalogue.NOT_CHECKED,
           name,
           "The address of %s could not be checked, because resolving %s took more than %d s."
               .formatted(name, at.host(), HostLookup.TIMEOUT.toSeconds()));
     }
     if (result.address().isEmpty()) {
-      return warning(
+      return newMemberWarning(
           WarningCatalogue.ADDRESS_UNRESOLVED,
           name,
           "The host name %s of member %s does not resolve, so %s. Use an IP address in cluster.members, or add the name to /etc/hosts."
@@ -75,13 +75,13 @@ final class AddressCheck {
                   self ? "the daemon cannot start" : "this member cannot connect to it"));
     }
     if (result.isLoopback() && spansHosts) {
-      return warning(
+      return newMemberWarning(
           WarningCatalogue.ADDRESS_LOOPBACK,
           name,
           "Member %s has the loopback address %s, so %s. Use its network address in cluster.members, or correct /etc/hosts."
               .formatted(
                   name,
-                  describe(at, result),
+                  formatAddressWithHostName(at, result),
                   self
                       ? "members on other hosts cannot reach it"
                       : "connections to that member would never leave this host"));
@@ -100,13 +100,13 @@ final class AddressCheck {
           || NetworkInterface.getByInetAddress(address) != null) {
         return Optional.empty();
       }
-      return warning(
+      return newMemberWarning(
           WarningCatalogue.ADDRESS_NOT_LOCAL,
           log.member(),
           "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node and cluster.members."
               .formatted(describeOwnAddress(), log.member()));
     } catch (SocketException e) {
-      return warning(
+      return newMemberWarning(
           WarningCatalogue.NOT_CHECKED,
           log.member(),
           "This host's addresses could not be checked: " + e.getMessage());
@@ -118,14 +118,14 @@ final class AddressCheck {
    * name if there is one.
    */
   String describeOwnAddress() {
-    return describe(log.self(), resultOf(log.member()));
+    return formatAddressWithHostName(log.self(), dnsLookupResultOf(log.member()));
   }
 
-  private HostLookup.Result resultOf(String member) {
+  private HostLookup.Result dnsLookupResultOf(String member) {
     return Objects.requireNonNull(resolved.get(member));
   }
 
-  private static String describe(MemberAddress at, HostLookup.Result result) {
+  private static String formatAddressWithHostName(MemberAddress at, HostLookup.Result result) {
     boolean ipv6Literal = at.host().contains(":");
     return result
         .address()
@@ -135,7 +135,8 @@ final class AddressCheck {
         .orElse(at.text());
   }
 
-  private static Optional<Warning> warning(WarningCatalogue entry, String member, String text) {
+  private static Optional<Warning> newMemberWarning(
+      WarningCatalogue entry, String member, String text) {
     return Optional.of(entry.with(text, WarningField.MEMBER.withValue(member)));
   }
 }

@@ -51,14 +51,14 @@ final class DatasetHandlers {
 
   Map<String, ControlHandler> handlersByName() {
     return Map.of(
-        "data-status", this::status,
-        "data-start", this::start,
-        "data-snapshot", this::snapshot,
-        "data-pull", this::pull,
-        "data-drop", this::drop);
+        "data-status", this::handleStatus,
+        "data-start", this::handleStartReplication,
+        "data-snapshot", this::handleTakeSnapshot,
+        "data-pull", this::handleUpdateLocalReplica,
+        "data-drop", this::handleDropPreservedCopy);
   }
 
-  private void status(ObjectNode request, ControlResponse reply) throws IOException {
+  private void handleStatus(ObjectNode request, ControlResponse reply) throws IOException {
     String name = request.path("set").asText("");
     List<DatasetStatus> wanted =
         sets.status().stream().filter(set -> name.isEmpty() || set.name().equals(name)).toList();
@@ -69,7 +69,7 @@ final class DatasetHandlers {
       return;
     }
     boolean healthy = wanted.stream().allMatch(DatasetHandlers::isHealthy);
-    reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DatasetJson.status(wanted));
+    reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DatasetJson.statusDocument(wanted));
   }
 
   private static boolean isHealthy(DatasetStatus set) {
@@ -80,32 +80,34 @@ final class DatasetHandlers {
             .allMatch(copy -> copy.reachable() && copy.state() == DatasetStatus.State.SAME);
   }
 
-  private void start(ObjectNode request, ControlResponse reply)
+  private void handleStartReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
     boolean force = request.path("force").asBoolean();
     runCommandAndReply(
-        () -> DatasetJson.generationResult(set, sets.startReplication(set, force)), reply);
+        () -> DatasetJson.snapshotResultDocument(set, sets.startReplication(set, force)), reply);
   }
 
-  private void snapshot(ObjectNode request, ControlResponse reply)
+  private void handleTakeSnapshot(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(() -> DatasetJson.generationResult(set, sets.takeSnapshot(set)), reply);
+    runCommandAndReply(
+        () -> DatasetJson.snapshotResultDocument(set, sets.takeSnapshot(set)), reply);
   }
 
-  private void pull(ObjectNode request, ControlResponse reply)
+  private void handleUpdateLocalReplica(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(() -> DatasetJson.generationResult(set, sets.pull(set)), reply);
+    runCommandAndReply(() -> DatasetJson.snapshotResultDocument(set, sets.pull(set)), reply);
   }
 
-  private void drop(ObjectNode request, ControlResponse reply)
+  private void handleDropPreservedCopy(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String name = requireField(request, "name");
     boolean dryRun = request.path("dryRun").asBoolean();
     runCommandAndReply(
-        () -> DatasetJson.dropResult(name, dryRun, sets.dropPreservedCopy(name, dryRun)), reply);
+        () -> DatasetJson.dropResultDocument(name, dryRun, sets.dropPreservedCopy(name, dryRun)),
+        reply);
   }
 
   private static String requireField(ObjectNode request, String field) {

@@ -13,15 +13,15 @@ import java.util.Locale;
 final class DatasetJson {
   private DatasetJson() {}
 
-  static ObjectNode status(List<DatasetStatus> sets) {
+  static ObjectNode statusDocument(List<DatasetStatus> sets) {
     return newDocument().set("sets", toJsonArray(sets));
   }
 
-  static ObjectNode generationResult(String set, Generation generation) {
+  static ObjectNode snapshotResultDocument(String set, Generation generation) {
     return newDocument().put("set", set).put("generation", generation.name().toString());
   }
 
-  static ObjectNode dropResult(String name, boolean dryRun, List<String> droppedNames) {
+  static ObjectNode dropResultDocument(String name, boolean dryRun, List<String> droppedNames) {
     ObjectNode document = newDocument().put("name", name).put("dryRun", dryRun);
     droppedNames.forEach(document.putArray("dropped")::add);
     return document;

@@ -28,7 +28,10 @@ public final class DatasetServiceFactory {
     DataConfig config = settings.data().orElseThrow();
     DatasetClusterService data =
         new DatasetClusterService(
-            config, settings.node().log(), DatasetDrivers::create, new HookedWriters(hooks));
+            config,
+            settings.node().log(),
+            DatasetDrivers::create,
+            new HookControlledApplications(hooks));
     node.accept(data);
     return new DatasetServicePart(data, !config.sets().isEmpty());
   }
@@ -54,10 +57,10 @@ public final class DatasetServiceFactory {
     return all;
   }
 
-  private record HookedWriters(HookRunner hooks) implements DatasetApplications {
+  private record HookControlledApplications(HookRunner hooks) implements DatasetApplications {
     @Override
     public boolean haveStopped() {
-      return hooks.isIdleFollower();
+      return hooks.isFollowerWithNoPendingHooks();
     }
 
     @Override

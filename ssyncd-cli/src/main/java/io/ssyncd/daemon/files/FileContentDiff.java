@@ -62,12 +62,12 @@ final class FileContentDiff {
   void addDiff(ObjectNode file, TreeDiff.Change change) {
     TreeEntry old = regularFileOrNull(change.before());
     TreeEntry now = regularFileOrNull(change.after());
-    if (Objects.equals(hash(old), hash(now))) {
+    if (Objects.equals(contentHashOrNull(old), contentHashOrNull(now))) {
       return;
     }
-    if (isHidden(old, before) || isHidden(now, live)) {
+    if (isUnreadableByClient(old, before) || isUnreadableByClient(now, live)) {
       file.put("hidden", "private");
-    } else if (size(old) > MAX_FILE_BYTES || size(now) > MAX_FILE_BYTES) {
+    } else if (sizeOrZero(old) > MAX_FILE_BYTES || sizeOrZero(now) > MAX_FILE_BYTES) {
       file.put("hidden", "large");
     } else if (chars >= MAX_TOTAL_CHARS) {
       file.put("hidden", "enough");
@@ -78,7 +78,7 @@ final class FileContentDiff {
 
   private void addLineDiff(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
     try {
-      String one = decodeText(old == null ? new byte[0] : readStored(old));
+      String one = decodeText(old == null ? new byte[0] : readFromContentStore(old));
       String other = decodeText(now == null ? new byte[0] : readLocal(now));
       ArrayNode list = file.putArray("lines");
       for (String line : LineDiff.diff(one, other)) {
@@ -99,7 +99,7 @@ final class FileContentDiff {
     }
   }
 
-  private byte[] readStored(TreeEntry entry) throws IOException {
+  private byte[] readFromContentStore(TreeEntry entry) throws IOException {
     return sets.read(set.name(), Objects.requireNonNull(entry.hash()), MAX_FILE_BYTES);
   }
 
@@ -117,7 +117,7 @@ final class FileContentDiff {
         }
       }
     }
-    return readStored(entry);
+    return readFromContentStore(entry);
   }
 
   private static String decodeText(byte[] bytes) throws CharacterCodingException {
@@ -132,15 +132,15 @@ final class FileContentDiff {
     return entry == null || entry.type() != TreeEntry.Type.FILE ? null : entry;
   }
 
-  private static @Nullable Hash hash(@Nullable TreeEntry file) {
+  private static @Nullable Hash contentHashOrNull(@Nullable TreeEntry file) {
     return file == null ? null : file.hash();
   }
 
-  private static long size(@Nullable TreeEntry file) {
+  private static long sizeOrZero(@Nullable TreeEntry file) {
     return file == null ? 0 : file.size();
   }
 
-  private boolean isHidden(@Nullable TreeEntry file, FileReadPermissions of) {
+  private boolean isUnreadableByClient(@Nullable TreeEntry file, FileReadPermissions of) {
     return file != null
         && requiredReadBits != 0
         && (of.effectiveReadBits(file) & requiredReadBits) == 0;

@@ -75,7 +75,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
               // retained version has no stored predecessor, so it counts as changing the path if it
               // contains the path.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
-              return TreeDiff.differ(before.orElse(null), now.orElse(null));
+              return TreeDiff.entriesDiffer(before.orElse(null), now.orElse(null));
             })
         .toList();
   }

@@ -28,7 +28,7 @@ final class FileSetJson {
   }
 
   /** Returns the JSON output of {@code files status}. */
-  static ObjectNode status(List<FileSetStatus> sets) {
+  static ObjectNode statusDocument(List<FileSetStatus> sets) {
     ObjectNode document = JSON.objectNode().put("version", 1);
     ArrayNode list = document.putArray("sets");
     for (FileSetStatus set : sets) {
@@ -60,7 +60,7 @@ final class FileSetJson {
    * Returns a summary of each file set for {@code status} and the status page. Anyone may see the
    * summary, so it contains no paths and no output of check programs.
    */
-  static ArrayNode overview(List<FileSetStatus> sets) {
+  static ArrayNode publicSummaryJson(List<FileSetStatus> sets) {
     ArrayNode list = JSON.arrayNode();
     for (FileSetStatus set : sets) {
       FileSetVersion current = set.current();

@@ -71,7 +71,7 @@ public final class FileSetServicePart implements OptionalService {
 
   @Override
   public JsonNode statusJson() {
-    return FileSetJson.overview(sets.status());
+    return FileSetJson.publicSummaryJson(sets.status());
   }
 
   /**

@@ -56,6 +56,6 @@ public final class FileSetStatusHandler implements ControlHandler {
       }
     }
     boolean equal = wanted.stream().allMatch(FileSetJson::isInSync);
-    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, FileSetJson.status(wanted));
+    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, FileSetJson.statusDocument(wanted));
   }
 }

@@ -26,8 +26,8 @@ final class LineDiff {
   /** Returns the lines of the diff, or an empty list if the texts are equal. */
   static List<String> diff(String before, String after) {
     LineDiff diff = new LineDiff(splitLines(before), splitLines(after));
-    diff.compare();
-    return diff.hunks();
+    diff.computeDiffLines();
+    return diff.formatHunks();
   }
 
   /**
@@ -42,7 +42,7 @@ final class LineDiff {
     return lines;
   }
 
-  private void compare() {
+  private void computeDiffLines() {
     int head = 0;
     int least = Math.min(before.size(), after.size());
     while (head < least && before.get(head).equals(after.get(head))) {
@@ -53,33 +53,34 @@ final class LineDiff {
         && before.get(before.size() - 1 - tail).equals(after.get(after.size() - 1 - tail))) {
       tail++;
     }
-    before.subList(0, head).forEach(line -> add(' ', line));
-    diffByLcs(before.subList(head, before.size() - tail), after.subList(head, after.size() - tail));
-    before.subList(before.size() - tail, before.size()).forEach(line -> add(' ', line));
+    before.subList(0, head).forEach(line -> addDiffLine(' ', line));
+    diffByLongestCommonSubsequence(
+        before.subList(head, before.size() - tail), after.subList(head, after.size() - tail));
+    before.subList(before.size() - tail, before.size()).forEach(line -> addDiffLine(' ', line));
   }
 
   /**
    * Compares the lines between the common prefix and the common suffix, using their longest common
    * subsequence.
    */
-  private void diffByLcs(List<String> old, List<String> now) {
+  private void diffByLongestCommonSubsequence(List<String> old, List<String> now) {
     int i = 0;
     int k = 0;
     if ((long) (old.size() + 1) * (now.size() + 1) <= MAX_LCS_CELLS) {
       int[][] common = lcsLengths(old, now);
       while (i < old.size() && k < now.size()) {
         if (old.get(i).equals(now.get(k))) {
-          add(' ', old.get(i++));
+          addDiffLine(' ', old.get(i++));
           k++;
         } else if (common[i + 1][k] >= common[i][k + 1]) {
-          add('-', old.get(i++));
+          addDiffLine('-', old.get(i++));
         } else {
-          add('+', now.get(k++));
+          addDiffLine('+', now.get(k++));
         }
       }
     }
-    old.subList(i, old.size()).forEach(line -> add('-', line));
-    now.subList(k, now.size()).forEach(line -> add('+', line));
+    old.subList(i, old.size()).forEach(line -> addDiffLine('-', line));
+    now.subList(k, now.size()).forEach(line -> addDiffLine('+', line));
   }
 
   /**
@@ -99,7 +100,7 @@ final class LineDiff {
     return common;
   }
 
-  private void add(char sign, String line) {
+  private void addDiffLine(char sign, String line) {
     lines.add(sign + line);
     unchanged.add(sign == ' ');
   }
@@ -108,7 +109,7 @@ final class LineDiff {
    * Returns the changed lines with their context. Each hunk starts with a header that gives its
    * line number.
    */
-  private List<String> hunks() {
+  private List<String> formatHunks() {
     boolean[] shown = new boolean[lines.size()];
     for (int i = 0; i < lines.size(); i++) {
       if (!unchanged.get(i)) {

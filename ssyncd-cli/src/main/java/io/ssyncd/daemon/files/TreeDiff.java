@@ -60,7 +60,7 @@ final class TreeDiff {
     List<Change> changes = new ArrayList<>();
     for (TreeEntry entry : after.entries()) {
       TreeEntry previous = old.remove(entry.path());
-      if (differ(previous, entry)) {
+      if (entriesDiffer(previous, entry)) {
         changes.add(new Change(previous, entry));
       }
     }
@@ -70,7 +70,7 @@ final class TreeDiff {
   }
 
   /** Returns whether the entries have different attributes, or exactly one entry is null. */
-  static boolean differ(@Nullable TreeEntry one, @Nullable TreeEntry other) {
+  static boolean entriesDiffer(@Nullable TreeEntry one, @Nullable TreeEntry other) {
     if (one == null || other == null) {
       return one != null || other != null;
     }

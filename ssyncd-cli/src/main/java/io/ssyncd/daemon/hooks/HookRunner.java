@@ -119,8 +119,8 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     try {
       lastChange = change;
       Map<String, String> variables = buildEnvironment(event, change);
-      submit(event, variables);
-      submit(HookEvent.ANY, variables);
+      enqueueHook(event, variables);
+      enqueueHook(HookEvent.ANY, variables);
       queueChanged.signalAll();
     } finally {
       lock.unlock();
@@ -138,7 +138,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
       if (lastChange != null && isLeader(lastChange)) {
         Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
         variables.put("SET", set);
-        submit(HookEvent.DATA_LIVE, variables);
+        enqueueHook(HookEvent.DATA_LIVE, variables);
         queueChanged.signalAll();
       }
     } finally {
@@ -150,7 +150,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * Returns whether this member is not the leader, according to the last state change, and no hook
    * is queued or running.
    */
-  public boolean isIdleFollower() {
+  public boolean isFollowerWithNoPendingHooks() {
     lock.lock();
     try {
       return (lastChange == null || !isLeader(lastChange)) && queue.isEmpty() && !running;
@@ -163,7 +163,7 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     return change.state() != NodeState.FOLLOWER && change.state() != NodeState.DRAINING;
   }
 
-  private void submit(HookEvent hook, Map<String, String> variables) {
+  private void enqueueHook(HookEvent hook, Map<String, String> variables) {
     List<String> command = config.commands().get(hook);
     if (command == null || closing && !thread.isAlive()) {
       return;
@@ -201,14 +201,14 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   private void runLoop() {
     try {
       for (QueuedHook next = takeNext(); next != null; next = takeNext()) {
-        recordResult(next, run(next));
+        recordResult(next, runHook(next));
       }
     } catch (InterruptedException e) {
       log.info("The daemon is stopping, so the queued hooks will not run.");
     }
   }
 
-  private ProgramRun.End run(QueuedHook next) throws InterruptedException {
+  private ProgramRun.End runHook(QueuedHook next) throws InterruptedException {
     try {
       return new ProgramRun(next.command(), next.variables(), config.timeout()).run();
     } catch (RuntimeException e) {

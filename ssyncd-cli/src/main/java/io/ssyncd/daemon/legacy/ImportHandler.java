@@ -111,11 +111,12 @@ public final class ImportHandler implements ControlHandler {
         return;
       }
       running = run;
-      run(run, reply);
+      runImportAndReply(run, reply);
     }
   }
 
-  private void run(ImportRun run, ControlResponse reply) throws IOException, InterruptedException {
+  private void runImportAndReply(ImportRun run, ControlResponse reply)
+      throws IOException, InterruptedException {
     try {
       ImportReport report = runAndReleasePermit(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());

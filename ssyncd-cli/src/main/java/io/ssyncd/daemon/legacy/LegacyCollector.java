@@ -48,7 +48,9 @@ public final class LegacyCollector implements MultiCollector {
         .forEach(
             (kind, counts) ->
                 countsByOutcome(counts)
-                    .forEach((outcome, count) -> frames.dataPoint(point(kind, outcome, count))));
+                    .forEach(
+                        (outcome, count) ->
+                            frames.dataPoint(newOutcomeDataPoint(kind, outcome, count))));
     to.metricSnapshot(frames.build());
     to.metricSnapshot(
         gauge(
@@ -59,7 +61,7 @@ public final class LegacyCollector implements MultiCollector {
 
   private static void addBackupMetrics(BackupFigures stats, MetricSnapshots.Builder to) {
     to.metricSnapshot(
-        counter("ssyncd_old_backup_frames", "Messages sent to legacy backups.")
+        newCounterBuilder("ssyncd_old_backup_frames", "Messages sent to legacy backups.")
             .dataPoint(CounterDataPointSnapshot.builder().value(stats.frames()).build())
             .build());
     to.metricSnapshot(
@@ -88,7 +90,7 @@ public final class LegacyCollector implements MultiCollector {
             stats.bound()));
   }
 
-  private static CounterSnapshot.Builder counter(String name, String help) {
+  private static CounterSnapshot.Builder newCounterBuilder(String name, String help) {
     return CounterSnapshot.builder().name(name).help(help);
   }
 
@@ -102,7 +104,7 @@ public final class LegacyCollector implements MultiCollector {
 
   private static CounterSnapshot counterByReason(
       String name, String help, Map<String, Long> counts) {
-    CounterSnapshot.Builder counter = counter(name, help);
+    CounterSnapshot.Builder counter = newCounterBuilder(name, help);
     counts.forEach(
         (reason, count) ->
             counter.dataPoint(
@@ -127,7 +129,8 @@ public final class LegacyCollector implements MultiCollector {
     return by;
   }
 
-  private static CounterDataPointSnapshot point(Kind kind, String outcome, long count) {
+  private static CounterDataPointSnapshot newOutcomeDataPoint(
+      Kind kind, String outcome, long count) {
     return CounterDataPointSnapshot.builder()
         .value(count)
         .labels(Labels.of("kind", kind.word(), "outcome", outcome))

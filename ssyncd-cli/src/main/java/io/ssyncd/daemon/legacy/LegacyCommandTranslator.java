@@ -63,7 +63,7 @@ public final class LegacyCommandTranslator {
   LegacyResponse execute(LegacyControlRequest request) throws IOException {
     ResponseBuffer text = new ResponseBuffer();
     try {
-      write(request, text);
+      executeWriteCommand(request, text);
     } catch (IOException | RuntimeException e) {
       text.close();
       throw e;
@@ -71,29 +71,33 @@ public final class LegacyCommandTranslator {
     return text;
   }
 
-  private void write(LegacyControlRequest request, ResponseBuffer text) throws IOException {
+  private void executeWriteCommand(LegacyControlRequest request, ResponseBuffer text)
+      throws IOException {
     String name = request.name();
     switch (request.command()) {
       case START_HTTP -> {
         CapturedReply reply = dispatch(newFeedRequest("start", "http", name), item -> {});
-        text.add(reply.wasKindStopped() ? "starting http sync service\n" : "");
+        text.add(reply.wasReplicationStoppedBefore() ? "starting http sync service\n" : "");
         text.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
         CapturedReply reply = dispatch(newFeedRequest("stop", "http", name), item -> {});
-        text.add(reply.wasKindStopped() ? "http sync service not running\n" : "http farm removed");
+        text.add(
+            reply.wasReplicationStoppedBefore()
+                ? "http sync service not running\n"
+                : "http farm removed");
       }
       case START_RECENT -> {
         CapturedReply reply = dispatch(newFeedRequest("start", "recent", null), item -> {});
         text.add(
-            reply.wasKindStopped() || !reply.isSuccess()
+            reply.wasReplicationStoppedBefore() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
       case STOP_RECENT -> {
         CapturedReply reply = dispatch(newFeedRequest("stop", "recent", null), item -> {});
         text.add(
-            reply.wasKindStopped()
+            reply.wasReplicationStoppedBefore()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
@@ -107,16 +111,17 @@ public final class LegacyCommandTranslator {
       case CLEAR_RECENT -> dispatch(newFeedRequest("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
           text.add(runTableCommand(newFeedRequest("clear", "recent", name), "cleared", "clearing"));
-      case WRITE_TABLE -> text.add(runTableCommand(write("recent", name), "written", "writing"));
+      case WRITE_TABLE ->
+          text.add(runTableCommand(buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
           text.add(
-              dispatch(write("http", null), item -> {}).isSuccess()
+              dispatch(buildWriteRequest("http", null), item -> {}).isSuccess()
                   ? "http session data written correclty"
                   : "error writing http session data");
       case WRITE_RECENT ->
           text.add(
               "writing data"
-                  + (dispatch(write("recent", null), item -> {}).isSuccess()
+                  + (dispatch(buildWriteRequest("recent", null), item -> {}).isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
       case MODE ->
@@ -148,7 +153,7 @@ public final class LegacyCommandTranslator {
     return scope == null ? request : request.put("scope", scope);
   }
 
-  private static ObjectNode write(String kind, @Nullable String scope) {
+  private static ObjectNode buildWriteRequest(String kind, @Nullable String scope) {
     ObjectNode request = newRequest("write");
     request.putArray("kinds").add(kind);
     return scope == null ? request : request.put("scope", scope);
@@ -186,7 +191,7 @@ public final class LegacyCommandTranslator {
      * Returns whether replication of the command's record kind (Pound sessions or xt_recent
      * entries) was entirely stopped before the command ran.
      */
-    boolean wasKindStopped() {
+    boolean wasReplicationStoppedBefore() {
       return result.path("first").asBoolean();
     }
 

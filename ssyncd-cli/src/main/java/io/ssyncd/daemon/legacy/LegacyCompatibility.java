@@ -70,7 +70,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
    * Returns the Prometheus collector for the metrics about masters and backups that run the legacy
    * C++ ssyncd.
    */
-  public LegacyCollector collector() {
+  public LegacyCollector createMetricsCollector() {
     return new LegacyCollector(imports::latestReport, this::backupStats);
   }
 

@@ -103,7 +103,7 @@ final class LegacyControlSocket implements AutoCloseable {
         LegacySocketFile created = LegacySocketFile.listen(path);
         file = created;
         problem = "";
-        Threads.startDaemon("old-control-accept", () -> accept(created));
+        Threads.startDaemon("old-control-accept", () -> acceptConnections(created));
         log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
       }
     } catch (IOException e) {
@@ -129,7 +129,7 @@ final class LegacyControlSocket implements AutoCloseable {
         });
   }
 
-  private void accept(LegacySocketFile from) {
+  private void acceptConnections(LegacySocketFile from) {
     while (true) {
       try {
         SocketChannel client = from.channel().accept();

@@ -50,9 +50,9 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     try {
       channel.bind(UnixDomainSocketAddress.of(privateSocket), BACKLOG);
       Files.setPosixFilePermissions(privateSocket, PosixFilePermissions.fromString("rw-------"));
-      removeStale(path, attribute(privateSocket, "unix:uid"));
+      removeStale(path, readFileAttribute(privateSocket, "unix:uid"));
       Files.createLink(path, privateSocket);
-      return new LegacySocketFile(channel, path, attribute(privateSocket, "unix:ino"));
+      return new LegacySocketFile(channel, path, readFileAttribute(privateSocket, "unix:ino"));
     } catch (FileAlreadyExistsException e) {
       channel.close();
       throw new IOException(
@@ -89,8 +89,8 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
-    int mode = (int) attribute(path, "unix:mode");
-    if ((mode & FILE_TYPE) != SOCKET || !user.equals(attribute(path, "unix:uid"))) {
+    int mode = (int) readFileAttribute(path, "unix:mode");
+    if ((mode & FILE_TYPE) != SOCKET || !user.equals(readFileAttribute(path, "unix:uid"))) {
       throw new IOException(
           path + " is not a socket owned by this daemon's user, so it was not replaced");
     }
@@ -100,7 +100,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     Files.delete(path);
   }
 
-  private static Object attribute(Path file, String name) throws IOException {
+  private static Object readFileAttribute(Path file, String name) throws IOException {
     Map<String, Object> all = Files.readAttributes(file, name, LinkOption.NOFOLLOW_LINKS);
     return all.values().iterator().next();
   }
@@ -109,7 +109,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
   boolean isStillAtPath() {
     try {
       return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
-          && inode.equals(attribute(path, "unix:ino"));
+          && inode.equals(readFileAttribute(path, "unix:ino"));
     } catch (IOException e) {
       return false;
     }

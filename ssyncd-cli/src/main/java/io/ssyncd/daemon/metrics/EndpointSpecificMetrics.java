@@ -19,13 +19,14 @@ final class EndpointSpecificMetrics {
    * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
    * Prometheus scrape, sorted by name.
    */
-  static void add(List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
+  static void addAllToScrape(List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
     SortedMap<String, Figure> byName = new TreeMap<>();
     feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
-    byName.values().forEach(metric -> add(metric, feeds, all));
+    byName.values().forEach(metric -> addMetricToScrape(metric, feeds, all));
   }
 
-  private static void add(Figure metric, List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
+  private static void addMetricToScrape(
+      Figure metric, List<NodeStatus.FeedStatus> feeds, MetricsBuilder all) {
     String name = "ssyncd_" + metric.name();
     Stream<Point> points =
         feeds.stream()

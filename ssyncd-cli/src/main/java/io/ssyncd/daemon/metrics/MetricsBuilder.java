@@ -19,11 +19,11 @@ final class MetricsBuilder {
   /** One sample of a metric, with its labels. */
   record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
-      this(value, MetricsBuilder.labels(feed));
+      this(value, MetricsBuilder.labelsForFeed(feed));
     }
   }
 
-  static Labels labels(Feed feed) {
+  static Labels labelsForFeed(Feed feed) {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 

@@ -13,7 +13,7 @@ final class ReadinessMetrics {
 
   private ReadinessMetrics() {}
 
-  static void add(NodeStatus status, MetricsBuilder all) {
+  static void addToScrape(NodeStatus status, MetricsBuilder all) {
     List<Point> members = new ArrayList<>();
     List<Point> subjects = new ArrayList<>();
     List<Point> backlogs = new ArrayList<>();

@@ -18,7 +18,7 @@ final class SinkMetrics {
 
   private SinkMetrics() {}
 
-  static void add(NodeStatus now, MetricsBuilder all) {
+  static void addToScrape(NodeStatus now, MetricsBuilder all) {
     all.gauge(
         "ssyncd_sink_state",
         "Status of this member's writes of replicated records to Pound or the kernel. The series"
@@ -31,7 +31,8 @@ final class SinkMetrics {
                             state ->
                                 new Point(
                                     feed.sink().state().equals(state) ? 1 : 0,
-                                    MetricsBuilder.labels(feed.feed()).add("state", state)))));
+                                    MetricsBuilder.labelsForFeed(feed.feed())
+                                        .add("state", state)))));
     all.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
         "Unix time at which ssyncd_sink_state last changed.",

@@ -102,11 +102,11 @@ final class StatusCollector implements MultiCollector {
             .map(e -> new Point(e.getValue(), e.getKey())));
     addVipMetrics(now.address(), all);
     addMemberMetrics(now, all);
-    ReadinessMetrics.add(now, all);
+    ReadinessMetrics.addToScrape(now, all);
     addFeedMetrics(now, all);
     addExcludedRecordsMetric(now, all);
-    EndpointSpecificMetrics.add(now.feeds(), all);
-    SinkMetrics.add(now, all);
+    EndpointSpecificMetrics.addAllToScrape(now.feeds(), all);
+    SinkMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
     return all.build();
   }

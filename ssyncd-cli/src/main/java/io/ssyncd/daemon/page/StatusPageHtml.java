@@ -24,16 +24,16 @@ record StatusPageHtml(HttpResponseBody body, String contentSecurityPolicy, Strin
         readResource("page.html")
             .replace("<style></style>", "<style>" + style + "</style>")
             .replace("<script></script>", "<script>" + script + "</script>");
-    String contentHash = hash(page);
+    String contentHash = contentSecurityPolicyHash(page);
     String contentSecurityPolicy =
         "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none';"
             + " form-action 'none'; frame-ancestors 'none'; trusted-types 'none';"
             + " require-trusted-types-for 'script'; style-src "
             + "'"
-            + hash(style)
+            + contentSecurityPolicyHash(style)
             + "'"
             + "; script-src '"
-            + hash(script)
+            + contentSecurityPolicyHash(script)
             + "'";
     String named = page.replace("data-page=\"\"", "data-page=\"" + contentHash + "\"");
     return new StatusPageHtml(
@@ -52,7 +52,7 @@ record StatusPageHtml(HttpResponseBody body, String contentSecurityPolicy, Strin
     }
   }
 
-  private static String hash(String text) {
+  private static String contentSecurityPolicyHash(String text) {
     try {
       byte[] digest =
           MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));

@@ -54,7 +54,8 @@ final class TimeSeriesHistory {
     filledSteps = Math.min(STEPS, filledSteps + elapsedSteps);
     step = currentStep;
     at = now;
-    seriesByName.forEach((name, each) -> each[STEPS - 1] = clamp(values.getOrDefault(name, 0L)));
+    seriesByName.forEach(
+        (name, each) -> each[STEPS - 1] = clampToStorableRange(values.getOrDefault(name, 0L)));
     seriesByName
         .entrySet()
         .removeIf(
@@ -84,11 +85,11 @@ final class TimeSeriesHistory {
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];
     Arrays.fill(values, 0, STEPS - filledSteps, UNKNOWN);
-    values[STEPS - 1] = clamp(value);
+    values[STEPS - 1] = clampToStorableRange(value);
     return values;
   }
 
-  private static int clamp(long value) {
+  private static int clampToStorableRange(long value) {
     return (int) Math.max(UNKNOWN, Math.min(Integer.MAX_VALUE, value));
   }
 

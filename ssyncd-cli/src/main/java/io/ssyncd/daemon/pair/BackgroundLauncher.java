@@ -57,7 +57,7 @@ public final class BackgroundLauncher {
   }
 
   /** Returns whether the current process is the background daemon launched by {@link #start}. */
-  public static boolean isDaemon() {
+  public static boolean isBackgroundDaemonProcess() {
     String by = System.getenv(STARTED_BY);
     return by != null
         && ProcessHandle.current()
@@ -161,7 +161,7 @@ public final class BackgroundLauncher {
     List<String> command = new ArrayList<>(List.of("setsid", findLauncherScript().toString()));
     command.addAll(List.of(args));
     return new ProcessLauncher(command)
-        .withoutInput()
+        .readInputFromDevNull()
         .outputTo(startupOutput)
         .mergeErrorsIntoOutput()
         .withEnvironmentVariable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))

@@ -16,7 +16,7 @@ final class PairMasterStartup {
 
   private PairMasterStartup() {}
 
-  static Settings settings(PairMemberConfig node) throws PairStartupException {
+  static Settings prepareNewClusterSettings(PairMemberConfig node) throws PairStartupException {
     String cluster = randomClusterName();
     String name = node.identity().map(Identity::member).orElseGet(HostNetwork::defaultMemberName);
     Settings settings = node.masterSettings(cluster, name);

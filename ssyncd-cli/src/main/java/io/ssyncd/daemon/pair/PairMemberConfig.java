@@ -104,11 +104,11 @@ record PairMemberConfig(
     boolean insecure = options.insecure() || (saved.insecure() && options.keyFile().isEmpty());
     return new SavedPairOptions(
         saved.master(),
-        options.bind().or(saved::bind),
+        options.bindAddress().or(saved::bind),
         insecure ? Optional.empty() : options.keyFile().or(saved::keyFile).or(() -> defaultKeyFile),
         insecure,
-        options.poundConfig().or(saved::poundConfig),
-        options.poundSockets().or(saved::poundSockets),
+        options.poundConfigPattern().or(saved::poundConfig),
+        options.poundSocketDirectory().or(saved::poundSockets),
         saved.members());
   }
 
@@ -128,7 +128,7 @@ record PairMemberConfig(
     Optional<HostPort> before = savedOptions.master().flatMap(text -> HostPort.parse(text, 1));
     String host =
         options
-            .address()
+            .peerAddress()
             .or(() -> before.map(HostPort::host))
             .orElseThrow(() -> options.usageError("-B requires -a with the master's IP address"));
     int port = options.port().or(() -> before.map(HostPort::port)).orElse(PairOptions.DEFAULT_PORT);
@@ -157,13 +157,13 @@ record PairMemberConfig(
             .or(() -> addressFromLog.map(MemberAddress::port))
             .or(() -> master.map(MemberAddress::port))
             .orElse(PairOptions.DEFAULT_PORT);
-    Optional<String> other = options.address().or(() -> master.map(MemberAddress::host));
+    Optional<String> other = options.peerAddress().or(() -> master.map(MemberAddress::host));
     try {
       if (bind.isPresent()) {
         return new MemberAddress(resolve(bind.get().host()).getHostAddress(), port);
       }
       if (addressFromLog.isPresent()
-          && options.address().isEmpty()
+          && options.peerAddress().isEmpty()
           && HostNetwork.isLocalAddress(resolve(addressFromLog.get().host()))) {
         return new MemberAddress(addressFromLog.get().host(), port);
       }
@@ -234,7 +234,7 @@ record PairMemberConfig(
   /** Returns the settings for joining or rejoining an existing cluster. */
   Settings backupSettings(String cluster, String name, SortedMap<String, MemberAddress> members)
       throws PairStartupException {
-    return settings(cluster, name, members, /* forceNewCluster= */ false);
+    return buildSettings(cluster, name, members, /* forceNewCluster= */ false);
   }
 
   /**
@@ -242,10 +242,10 @@ record PairMemberConfig(
    * directory is kept.
    */
   Settings masterSettings(String cluster, String name) throws PairStartupException {
-    return settings(cluster, name, new TreeMap<>(), identity().isPresent());
+    return buildSettings(cluster, name, new TreeMap<>(), identity().isPresent());
   }
 
-  private Settings settings(
+  private Settings buildSettings(
       String cluster,
       String name,
       SortedMap<String, MemberAddress> members,

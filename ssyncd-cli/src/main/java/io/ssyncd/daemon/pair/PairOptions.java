@@ -168,7 +168,7 @@ public final class PairOptions {
     return master;
   }
 
-  Optional<String> address() {
+  Optional<String> peerAddress() {
     return Optional.ofNullable(address);
   }
 
@@ -176,7 +176,7 @@ public final class PairOptions {
     return Optional.ofNullable(port);
   }
 
-  Optional<String> bind() {
+  Optional<String> bindAddress() {
     return Optional.ofNullable(bind);
   }
 
@@ -197,11 +197,11 @@ public final class PairOptions {
     return socket;
   }
 
-  Optional<String> poundConfig() {
+  Optional<String> poundConfigPattern() {
     return Optional.ofNullable(poundConfig);
   }
 
-  Optional<Path> poundSockets() {
+  Optional<Path> poundSocketDirectory() {
     return Optional.ofNullable(poundSockets).map(Path::toAbsolutePath);
   }
 }

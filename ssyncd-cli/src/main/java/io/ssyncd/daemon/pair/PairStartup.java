@@ -50,7 +50,7 @@ public final class PairStartup {
     awaitPreviousDaemonExit(options);
     PairMemberConfig node = PairMemberConfig.of(options);
     if (node.master().isEmpty()) {
-      return Optional.of(PairMasterStartup.settings(node));
+      return Optional.of(PairMasterStartup.prepareNewClusterSettings(node));
     }
     PairBackupStartup start = new PairBackupStartup(node, node.master().get());
     Optional<Settings> known = start.resumeWithExistingData();

@@ -68,7 +68,8 @@ final class ClusterSection {
     }
     Durability durability = cluster.word("durability", Durability.FSYNC, Durability.class);
     minFree =
-        cluster.bytes("min-free", minFree, MIN_FREE_LOWER_LIMIT_BYTES, MIN_FREE_UPPER_LIMIT_BYTES);
+        cluster.readSizeInBytes(
+            "min-free", minFree, MIN_FREE_LOWER_LIMIT_BYTES, MIN_FREE_UPPER_LIMIT_BYTES);
     List<AddressRange> allow = readAllowedRanges(cluster);
     cluster.has("digest-interval");
     cluster.has("clock-limit");

@@ -193,7 +193,7 @@ final class ConfigSection implements KindSettings {
   }
 
   /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
-  long bytes(String key, long fallback, long min, long max) {
+  long readSizeInBytes(String key, long fallback, long min, long max) {
     keyRecorder.recordRead(
         pathOf(key),
         "size, " + SettingsReference.formatValue(min) + " to " + SettingsReference.formatValue(max),

@@ -36,7 +36,7 @@ public final class HostLookup {
       new CompletableFuture<>();
   private final CompletableFuture<Result> result =
       resolvedAddress
-          .thenApply(Result::finished)
+          .thenApply(Result::ofCompletedLookup)
           .completeOnTimeout(Result.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   /**
@@ -48,7 +48,7 @@ public final class HostLookup {
   public record Result(Optional<InetAddress> address, boolean timedOut) {
     private static final Result TIMED_OUT = new Result(Optional.empty(), /* timedOut= */ true);
 
-    private static Result finished(Optional<InetAddress> address) {
+    private static Result ofCompletedLookup(Optional<InetAddress> address) {
       return new Result(address, /* timedOut= */ false);
     }
 
@@ -94,6 +94,6 @@ public final class HostLookup {
 
   /** Blocks until the lookup completes, however long the resolver takes. */
   Result awaitWithoutTimeout() {
-    return Result.finished(resolvedAddress.join());
+    return Result.ofCompletedLookup(resolvedAddress.join());
   }
 }

@@ -41,7 +41,7 @@ record KindSection(
    * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
    * An explicit {@code false} is deliberate and causes no warning.
    */
-  static Optional<Warning> warningIfNotEnabled(Kind kind, ConfigSection section) {
+  static Optional<Warning> findMissingEnabledKeyWarning(Kind kind, ConfigSection section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {
       return Optional.empty();
     }

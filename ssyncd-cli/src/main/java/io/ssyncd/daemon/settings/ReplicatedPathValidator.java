@@ -21,7 +21,7 @@ final class ReplicatedPathValidator {
    * are allowed.
    */
   private static final Set<Path> SYSTEM_DIRECTORIES =
-      paths(
+      toPathSet(
           "/",
           "/bin",
           "/boot",
@@ -40,7 +40,7 @@ final class ReplicatedPathValidator {
           "/var",
           "/var/lib");
 
-  private static final Set<Path> VIRTUAL_FILE_SYSTEMS = paths("/dev", "/proc", "/sys");
+  private static final Set<Path> VIRTUAL_FILE_SYSTEMS = toPathSet("/dev", "/proc", "/sys");
 
   private final Path dataDirectory;
 
@@ -57,7 +57,7 @@ final class ReplicatedPathValidator {
     this.dataDirectory = dataDirectory;
   }
 
-  private static Set<Path> paths(String... all) {
+  private static Set<Path> toPathSet(String... all) {
     return java.util.Arrays.stream(all)
         .map(Path::of)
         .collect(java.util.stream.Collectors.toUnmodifiableSet());
@@ -68,7 +68,7 @@ final class ReplicatedPathValidator {
    *
    * @param name describes the file in error messages, after the words "must not contain"
    */
-  ReplicatedPathValidator protect(String name, Path file) {
+  ReplicatedPathValidator excludeFileFromReplication(String name, Path file) {
     protectedFiles.put(name, file.toAbsolutePath());
     return this;
   }
@@ -77,10 +77,11 @@ final class ReplicatedPathValidator {
    * Forbids every replicated directory from containing the cluster's TLS certificate, key or CA
    * file.
    */
-  ReplicatedPathValidator protect(LogConfig log) {
-    log.tls().ifPresent(tls -> protect("cluster.tls.certificate", tls.certificate()));
-    log.tls().ifPresent(tls -> protect("cluster.tls.key", tls.key()));
-    log.tls().ifPresent(tls -> protect("cluster.tls.ca", tls.ca()));
+  ReplicatedPathValidator excludeTlsFilesFromReplication(LogConfig log) {
+    log.tls()
+        .ifPresent(tls -> excludeFileFromReplication("cluster.tls.certificate", tls.certificate()));
+    log.tls().ifPresent(tls -> excludeFileFromReplication("cluster.tls.key", tls.key()));
+    log.tls().ifPresent(tls -> excludeFileFromReplication("cluster.tls.ca", tls.ca()));
     return this;
   }
 

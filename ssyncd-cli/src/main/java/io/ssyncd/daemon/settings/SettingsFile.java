@@ -130,7 +130,7 @@ public final class SettingsFile {
               ConfigSection section = ssyncd.section(kind.word());
               KindSection common = KindSection.read(kind, section);
               kinds.put(kind, common);
-              KindSection.warningIfNotEnabled(kind, section).ifPresent(notEnabled::add);
+              KindSection.findMissingEnabledKeyWarning(kind, section).ifPresent(notEnabled::add);
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
@@ -222,16 +222,19 @@ public final class SettingsFile {
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
     ReplicatedPathValidator pathValidator =
-        new ReplicatedPathValidator(dataDir).protect("the configuration file", file);
-    log.ifPresent(pathValidator::protect);
+        new ReplicatedPathValidator(dataDir)
+            .excludeFileFromReplication("the configuration file", file);
+    log.ifPresent(pathValidator::excludeTlsFilesFromReplication);
     ConfigSection cluster = ssyncd.section("cluster");
     if (cluster.has("key-file")) {
-      pathValidator.protect("cluster.key-file", cluster.path("key-file", ""));
+      pathValidator.excludeFileFromReplication("cluster.key-file", cluster.path("key-file", ""));
     }
     hooks
         .commands()
         .forEach(
-            (on, run) -> pathValidator.protect("hooks." + on.configKey(), Path.of(run.get(0))));
+            (on, run) ->
+                pathValidator.excludeFileFromReplication(
+                    "hooks." + on.configKey(), Path.of(run.get(0))));
     for (EndpointFactory endpoint : endpoints) {
       endpoint
           .files()
@@ -239,7 +242,7 @@ public final class SettingsFile {
               (name, at) -> {
                 Path program = Path.of(at);
                 if (Files.isRegularFile(program) && Files.isExecutable(program)) {
-                  pathValidator.protect(name, program);
+                  pathValidator.excludeFileFromReplication(name, program);
                 }
               });
     }

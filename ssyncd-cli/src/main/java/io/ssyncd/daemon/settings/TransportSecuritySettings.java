@@ -46,7 +46,7 @@ final class TransportSecuritySettings {
     try {
       return Optional.of(SharedKey.read(file));
     } catch (IOException e) {
-      abortOnDiskError(e);
+      rethrowIfDiskError(e);
       cluster.wrong("key-file", "cannot be used: " + e.getMessage());
       return Optional.empty();
     }
@@ -103,7 +103,7 @@ final class TransportSecuritySettings {
 
   private void validateCredentials(ConfigSection tls, TlsFiles files, MemberName self) {
     List<CredentialsException> unread = Credentials.unread(files);
-    unread.forEach(TransportSecuritySettings::abortOnDiskError);
+    unread.forEach(TransportSecuritySettings::rethrowIfDiskError);
     if (!unread.isEmpty()) {
       unread.forEach(each -> tls.wrong(each.part().word(), String.valueOf(each.getMessage())));
       return;
@@ -115,7 +115,7 @@ final class TransportSecuritySettings {
           .endsSoon(Instant.now())
           .ifPresent(text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.with(text)));
     } catch (CredentialsException e) {
-      abortOnDiskError(e);
+      rethrowIfDiskError(e);
       tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
     }
   }
@@ -159,7 +159,7 @@ final class TransportSecuritySettings {
   }
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
-  private static void abortOnDiskError(Exception e) {
+  private static void rethrowIfDiskError(Exception e) {
     if (DiskErrors.isCausedByDiskError(e)) {
       throw new UncheckedIOException(e.getMessage(), new IOException(e));
     }

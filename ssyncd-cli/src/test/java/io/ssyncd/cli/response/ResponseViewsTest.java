@@ -24,13 +24,13 @@ class ResponseViewsTest {
     assertThat(status.standbySyncs()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.sinkAt(3).hasLastError()).isFalse();
+    assertThat(status.sinkForSourceAt(3).hasLastError()).isFalse();
   }
 
   @Test
-  void memberOfAnOlderDaemonIsAVoterWithoutReadiness() throws IOException {
+  void memberInOlderDaemonResponseDefaultsToVoterWithoutReadinessData() throws IOException {
     MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
-    assertThat(member.voter()).isTrue();
+    assertThat(member.isVoter()).isTrue();
     assertThat(member.hasReadiness()).isFalse();
     assertThat(member.readiness().components()).isEmpty();
     assertThat(member.state()).isEqualTo("-");

@@ -15,7 +15,7 @@ class JsonTextTest {
           + "\\\"\"}}";
 
   @Test
-  void readsAndWritesAsAnObjectMapperDoes() throws IOException {
+  void parsesAndSerializesLikeJacksonObjectMapper() throws IOException {
     ObjectMapper mapper = new ObjectMapper();
     JsonNode read = JsonText.parse(DOCUMENT);
     assertThat(read).isEqualTo(mapper.readTree(DOCUMENT));

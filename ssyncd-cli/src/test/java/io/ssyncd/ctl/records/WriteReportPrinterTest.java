@@ -53,13 +53,13 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void attributesErrorsToKindsWhateverTheirWording() throws Exception {
+  void failedRecordKindIsTakenFromErrorCountsNotFromErrorText() throws Exception {
     assertThat(legacyLines("'errors':['http is not the cause'],'errorsByKind':{'nft':1}"))
         .containsExactly("http session data written correclty", "error writing nft data");
   }
 
   @Test
-  void anErrorWithoutAKindFailsEveryKind() throws Exception {
+  void errorWithoutRecordKindMarksAllRecordKindsAsFailed() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
     assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))

@@ -15,7 +15,7 @@ class ColumnTextTest {
   }
 
   @Test
-  void aNumberIsRoundedOnlyWhereItDoesNotFit() {
+  void roundsNumberOnlyIfWiderThanColumn() {
     assertThat(ColumnText.alignRight(2_000_000, 7)).isEqualTo("2000000");
     assertThat(ColumnText.alignRight(12_345_678, 7)).isEqualTo(" 12.35M");
     assertThat(ColumnText.alignRight(12_345_678_901L, 5)).isEqualTo("12.3G");

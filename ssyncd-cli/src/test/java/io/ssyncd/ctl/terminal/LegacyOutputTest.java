@@ -36,7 +36,7 @@ class LegacyOutputTest {
   @TempDir Path dir;
 
   @Test
-  void startHttpPrintsServiceStartOnlyForFirstFarm() throws Exception {
+  void startHttpCommandPrintsServiceStartedMessageOnlyForFirstFarm() throws Exception {
     assertThat(
             stdout(
                 (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true)),
@@ -193,7 +193,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void httpWriteErrorDoesNotMarkRecentWriteAsFailed() throws Exception {
+  void httpWriteErrorDoesNotMarkXtRecentWriteAsFailed() throws Exception {
     ObjectNode half = empty().put("result", "partial");
     half.putArray("errors").add("http f1: nobody listens");
     half.putObject("errorsByKind").put("http", 1);

@@ -209,7 +209,7 @@ class LayoutsTest {
   }
 
   @Test
-  void standbyWithStrictGateShowsVipHolderAndHidesExpectedVrrpFault() {
+  void standbyStatusShowsVipHolderAndHidesVrrpFaultCausedByTrackFile() {
     ObjectNode status = readyStatus().put("node", "lb2");
     member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
     ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
@@ -231,7 +231,7 @@ class LayoutsTest {
   }
 
   @Test
-  void topSumsAllNftMapsAndShowsMarkColumn() {
+  void topCommandSumsAllNftMapsAndShowsFirewallMarkColumn() {
     ObjectNode top = healthyStatus(3, 0);
     top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
     top.putArray("scopes")
@@ -276,7 +276,7 @@ class LayoutsTest {
   }
 
   @Test
-  void healthyHeadlineMentionsPossibleDatasetLoss() {
+  void healthyStatusHeadlineWarnsThatFailoverMayLoseDatasetWrites() {
     ObjectNode status = healthyStatus(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
     assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
@@ -384,7 +384,7 @@ class LayoutsTest {
   }
 
   @Test
-  void topFitsTheTerminalWithExtremeValues() {
+  void topCommandOutputFitsTerminalWithExtremeValues() {
     ObjectNode top = extremeStatus();
     top.put("changes", Long.MAX_VALUE).put("moreBackends", 7);
     top.set("feeds", top.path("sources"));
@@ -429,7 +429,7 @@ class LayoutsTest {
   }
 
   @Test
-  void topOfSmallClusterFitsIn24Lines() {
+  void topCommandOutputForSmallClusterFitsIn24Lines() {
     ObjectNode top = healthyStatus(3, 2);
     top.set("feeds", top.path("sources"));
     top.putArray("scopes");

@@ -25,7 +25,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void aMissingNftablesTableIsOneGroupWithOnePieceOfAdvice() {
+  void groupsWarningsCausedByMissingNftablesTableUnderOneAdviceLine() {
     List<Warning> warnings =
         List.of(
             warning("not-ready", "lb1 is not ready", "lb1", "nft"),

@@ -64,7 +64,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void ignoresTheBalancersSectionsOnAWitness() throws SettingsException {
+  void witnessIgnoresNftAndXtRecentConfigurationSections() throws SettingsException {
     Settings witness =
         onLoopback(
             """

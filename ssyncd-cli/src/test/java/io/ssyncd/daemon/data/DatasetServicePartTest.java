@@ -181,7 +181,7 @@ class DatasetServicePartTest {
   }
 
   @Test
-  void limitsNumberOfAbandonedCommands() throws Exception {
+  void interruptedRequestsStillCountTowardsConcurrentCommandLimit() throws Exception {
     done = new CompletableFuture<>();
     for (int i = 0; i < DatasetHandlers.MAX_CONCURRENT_COMMANDS; i++) {
       Thread.currentThread().interrupt();

@@ -98,21 +98,21 @@ class HookRunnerTest {
             "echo runs >> " + dir + "/out",
             "until [ -e " + dir + "/go ]; do sleep 0.05; done");
     commands.put(HookEvent.DRAINING, List.of(program));
-    assertThat(startRunner().isIdleFollower()).as("before any state").isTrue();
+    assertThat(startRunner().isFollowerWithNoPendingHooks()).as("before any state").isTrue();
     hooks.changed(state(NodeState.ELECTED, NodeState.FOLLOWER));
-    assertThat(hooks.isIdleFollower()).isFalse();
+    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
 
     hooks.changed(state(NodeState.DRAINING, NodeState.ELECTED));
-    assertThat(hooks.isIdleFollower()).isFalse();
+    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
     await().atMost(WAIT_TIMEOUT).until(() -> !hookOutput().isEmpty());
-    assertThat(hooks.isIdleFollower()).isFalse();
+    assertThat(hooks.isFollowerWithNoPendingHooks()).isFalse();
 
     Files.createFile(dir.resolve("go"));
-    await().atMost(WAIT_TIMEOUT).until(hooks::isIdleFollower);
+    await().atMost(WAIT_TIMEOUT).until(hooks::isFollowerWithNoPendingHooks);
   }
 
   @Test
-  void dataLiveHookGetsDatasetNameAndNeverRunsAfterDraining() throws Exception {
+  void datasetWritableHookGetsDatasetNameAndNeverRunsAfterStepDownBegins() throws Exception {
     String program = script("tell", "echo $1 $SSYNCD_EVENT $SSYNCD_SET >> " + dir + "/out");
     commands.put(HookEvent.DATA_LIVE, List.of(program, "own"));
     commands.put(HookEvent.ANY, List.of(program, "any"));
@@ -121,7 +121,7 @@ class HookRunnerTest {
     hooks.changed(state(NodeState.DRAINING, NodeState.WRITING));
     hooks.onDatasetLive("late");
 
-    await().atMost(WAIT_TIMEOUT).until(hooks::isIdleFollower);
+    await().atMost(WAIT_TIMEOUT).until(hooks::isFollowerWithNoPendingHooks);
     assertThat(hookOutput()).containsExactly("any writing", "own data-live www", "any draining");
   }
 
@@ -169,7 +169,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void hooksRunInEventOrderAndAnyHookRunsForEveryEvent() throws Exception {
+  void hooksRunInEventOrderAndCatchAllHookRunsForEveryEvent() throws Exception {
     commands.put(HookEvent.ANY, List.of(script("any", "echo $SSYNCD_EVENT >> " + dir + "/out")));
     commands.put(
         HookEvent.ELECTED, List.of(script("elected", "sleep 0.2; echo slow >> " + dir + "/out")));

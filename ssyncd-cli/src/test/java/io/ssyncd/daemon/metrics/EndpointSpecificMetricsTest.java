@@ -22,7 +22,7 @@ class EndpointSpecificMetricsTest {
   @Test
   void exportsEndpointMetricsUnderTheirNames() {
     MetricsBuilder metrics = new MetricsBuilder();
-    EndpointSpecificMetrics.add(
+    EndpointSpecificMetrics.addAllToScrape(
         List.of(
             feed(Feed.farm("f1")),
             feed(

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 class ErrorTextTest {
   @Test
-  void addsTheReasonToABarePath() {
+  void appendsFailureReasonWhenExceptionMessageIsOnlyAPath() {
     assertThat(ErrorText.describe(new AccessDeniedException("/a")))
         .isEqualTo("/a: permission denied");
     assertThat(ErrorText.describe(new FileSystemException("/a", null, "Read-only file system")))
@@ -28,7 +28,7 @@ class ErrorTextTest {
   }
 
   @Test
-  void aMissingBraceIsNotCalledAParenthesis() {
+  void syntaxErrorForMissingBraceDoesNotMentionParentheses() {
     assertThatThrownBy(() -> SettingsFile.parse("ssyncd {\n  node = a\n", "test.conf"))
         .isInstanceOf(SettingsException.class)
         .hasMessageContaining("closing }")

@@ -81,7 +81,7 @@ class FilesSectionTest {
   }
 
   @Test
-  void everyKeyIsReadAndAllButThePathHaveADefault() throws Exception {
+  void readsAllFileSetKeysAndRequiresOnlyPath() throws Exception {
     List<FileSet> sets =
         read("""
         sets {

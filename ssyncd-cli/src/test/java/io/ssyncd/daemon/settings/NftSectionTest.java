@@ -31,7 +31,7 @@ class NftSectionTest {
   }
 
   @Test
-  void theExampleOfTheDocumentationIsReadInFull() throws Exception {
+  void readsEverySettingOfDocumentedNftExample() throws Exception {
     Settings settings =
         read(
             """

@@ -71,7 +71,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void baselineFilesSetEveryKeyOfTheRelease(String release) throws Exception {
+  void recordedConfigFilesCoverEveryKeyOfEachPastRelease(String release) throws Exception {
     List<List<String>> set = new ArrayList<>();
     for (Path config : ReleasedConfigs.listConfigFiles(baseline(release))) {
       ConfigFactory.parseFile(config.toFile())
@@ -100,7 +100,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void valuesAndDefaultsMatchThoseOfTheRelease(String release) throws Exception {
+  void pastReleaseConfigsStillYieldTheSameValuesAndDefaults(String release) throws Exception {
     List<Path> files = ReleasedConfigs.listConfigFiles(baseline(release));
     assertThat(files).isNotEmpty();
     for (Path config : files) {
@@ -225,7 +225,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void readsGroupsAndAllHooks(String release) throws Exception {
+  void readsControlSocketGroupsAndAllHooks(String release) throws Exception {
     Settings settings = read(release);
     assertThat(settings.control().viewers()).contains("daemon");
     assertThat(settings.control().secrets()).contains("bin");
@@ -297,7 +297,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void readsThePlainTextVariant(String release) throws Exception {
+  void readsPastReleaseConfigWithTlsDisabled(String release) throws Exception {
     Settings settings = configs.read(baseline(release).resolve("plain-text.conf"));
     assertThat(settings.node().dataDirectory()).isEqualTo(Path.of("/srv/lb2"));
     assertThat(settings.control().socket()).isEqualTo(Path.of("/srv/run/lb2.sock"));

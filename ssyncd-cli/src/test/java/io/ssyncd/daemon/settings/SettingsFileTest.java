@@ -50,7 +50,7 @@ class SettingsFileTest {
   @TempDir Path dir;
 
   @Test
-  void defaultsFillAllButNodeMembersAndTls() throws Exception {
+  void onlyNodeNameMemberListAndTlsSettingsAreRequired() throws Exception {
     Settings settings = SettingsFile.read(file(MINIMAL_CONFIG));
 
     assertThat(settings.node().name()).isEqualTo("lb1");
@@ -82,7 +82,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void theExampleOfTheDocumentationIsReadInFull() throws Exception {
+  void readsEverySettingOfDocumentedExample() throws Exception {
     Settings settings =
         SettingsFile.read(
             file(
@@ -355,7 +355,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void aCertificateIsReadAndChecked() throws Exception {
+  void readsAndValidatesTlsCertificate() throws Exception {
     Authority authority = Authority.create(dir.resolve("tls"), "ssyncd");
     authority.issue("lb1", 10, dir.resolve("tls"));
     authority.issue("lb2", 30, dir.resolve("tls"));

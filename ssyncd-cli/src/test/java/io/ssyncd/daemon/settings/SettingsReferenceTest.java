@@ -59,7 +59,7 @@ class SettingsReferenceTest {
   }
 
   @Test
-  void statedDefaultsAreThoseThatTheDaemonUses() throws SettingsException {
+  void documentedDefaultsMatchActualDefaults() throws SettingsException {
     String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
     Map<String, String> used = SettingsFile.parse(minimal, "test").values();
     assertThat(keys().keySet()).containsAll(SettingTypeOverrides.all().keySet());

@@ -28,7 +28,7 @@ final class BlockingWaits {
       }
       return true;
     } catch (InterruptedException e) {
-      throw interrupted();
+      throw restoreInterruptAndCreateException();
     }
   }
 
@@ -36,7 +36,7 @@ final class BlockingWaits {
     try {
       return future.get();
     } catch (InterruptedException e) {
-      throw interrupted();
+      throw restoreInterruptAndCreateException();
     } catch (CancellationException e) {
       throw new IOException("the daemon is stopping", e);
     } catch (ExecutionException e) {
@@ -47,7 +47,7 @@ final class BlockingWaits {
     }
   }
 
-  private static InterruptedIOException interrupted() {
+  private static InterruptedIOException restoreInterruptAndCreateException() {
     Thread.currentThread().interrupt();
     return new InterruptedIOException("the daemon is stopping");
   }

@@ -53,7 +53,7 @@ record DatasetCatalogue(
      * Returns the state of a replica that has not diverged, which means that its newest generation
      * is an ancestor of the live dataset.
      */
-    static ReplicaState notDiverged(
+    static ReplicaState ofNonDivergedReplica(
         @Nullable Generation newestGeneration, @Nullable Generation needed, long lastContactMs) {
       return new ReplicaState(newestGeneration, /* diverged= */ false, needed, lastContactMs);
     }
@@ -77,7 +77,7 @@ record DatasetCatalogue(
    * Returns the known snapshot generations from which the leader's writable dataset descends. They
    * include pruned generations that are still recorded for a replica.
    */
-  Stream<Generation> lineage() {
+  Stream<Generation> ancestorsOfLiveDataset() {
     return Stream.concat(
         generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
   }
@@ -105,7 +105,7 @@ record DatasetCatalogue(
    * Returns whether the member with the live dataset took this snapshot, but has not yet committed
    * it to the Raft log.
    */
-  boolean isPending(GenerationName name) {
+  boolean isUncommittedSnapshot(GenerationName name) {
     return name.epoch() == epoch && name.number() > newest().name().number();
   }
 
@@ -135,13 +135,13 @@ record DatasetCatalogue(
       @Nullable Generation offered,
       long nowMs) {
     Generation known =
-        lineage()
+        ancestorsOfLiveDataset()
             .filter(
                 each -> newestComplete != null && each.snapshot().equals(newestComplete.snapshot()))
             .findFirst()
             .orElse(null);
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
-    all.put(member, ReplicaState.notDiverged(known, offered, nowMs));
+    all.put(member, ReplicaState.ofNonDivergedReplica(known, offered, nowMs));
     return new DatasetCatalogue(epoch, liveMember, liveId, origin, generations, all);
   }
 
@@ -161,7 +161,7 @@ record DatasetCatalogue(
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
     all.put(
         liveMember,
-        ReplicaState.notDiverged(from.isAfter(newest()) ? from : newest(), null, nowMs));
+        ReplicaState.ofNonDivergedReplica(from.isAfter(newest()) ? from : newest(), null, nowMs));
     all.remove(by);
     String text =
         "went live from generation "

@@ -110,7 +110,7 @@ final class DatasetLeader {
     Term term = requireLeadership();
     local.disk.checkHostRequirements();
     local.disk.recover(term.epoch());
-    String id = local.disk.adopt(term.epoch());
+    String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
     Generation first =
         local.takeFirstGeneration(
             term.epoch(), before == null ? 0 : before.newest().name().number());
@@ -184,7 +184,7 @@ final class DatasetLeader {
   }
 
   private DatasetCatalogue takeOver(DatasetCatalogue catalogue, long epoch) throws IOException {
-    if (takeover == null || !takeover.isBasedOn(catalogue)) {
+    if (takeover == null || !takeover.wasCreatedFromCatalogue(catalogue)) {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {

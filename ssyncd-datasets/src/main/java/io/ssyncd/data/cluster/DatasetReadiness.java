@@ -62,7 +62,7 @@ final class DatasetReadiness {
     }
     if (!catalogue.liveMember().equals(cluster.self)) {
       if (!state.diskStatus.obstacles().isEmpty()
-          || (lastFailure != null && replicaUpdater.isLivePathBlocked())) {
+          || (lastFailure != null && replicaUpdater.hasFailedToPrepareLocalDisk())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"
                 + " (data-failed)");

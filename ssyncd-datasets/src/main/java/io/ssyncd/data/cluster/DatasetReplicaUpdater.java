@@ -52,7 +52,7 @@ final class DatasetReplicaUpdater {
    * data away from the dataset's writable location and rolling back the replica. This member could
    * then not take over the dataset as leader either, because a takeover begins with the same steps.
    */
-  boolean isLivePathBlocked() {
+  boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
   }
 

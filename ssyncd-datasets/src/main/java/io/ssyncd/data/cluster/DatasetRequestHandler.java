@@ -61,7 +61,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
           sendOffer(
               requester,
               awaitWithKeepAlives(
-                  set.submitReleaseRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
+                  set.submitHandoverRequest(in.readLong(), DatasetCodec.readCatalogue(in)), to),
               to);
       case RemoteDatasetClient.SNAPSHOT ->
           to.write(awaitWithKeepAlives(set.submitSnapshot(), to).encode());
@@ -72,7 +72,8 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
                       new IOException(
                           "a member requested a dataset transfer without first asking the sending"
                               + " member which snapshot it offers"))
-              .send(new SnapshotOffer.StreamRequest(in.readUTF(), in.readUTF(), in.readUTF()), to);
+              .buildSendArguments(
+                  new SnapshotOffer.StreamRequest(in.readUTF(), in.readUTF(), in.readUTF()), to);
       default ->
           throw DatasetException.refused(
               "this release does not support dataset requests of type " + kind);

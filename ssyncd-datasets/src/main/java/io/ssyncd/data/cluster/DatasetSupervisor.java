@@ -262,7 +262,7 @@ final class DatasetSupervisor {
       if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
         long began = System.nanoTime();
         BooleanSupplier allReleased =
-            () -> workers.values().stream().noneMatch(DatasetWorker::isAwaitingReleaseRequest);
+            () -> workers.values().stream().noneMatch(DatasetWorker::isAwaitingHandoverRequest);
         if (!BlockingWaits.pollUntil(
                 () ->
                     (allReleased.getAsBoolean()

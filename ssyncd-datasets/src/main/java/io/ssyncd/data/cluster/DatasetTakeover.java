@@ -55,7 +55,7 @@ final class DatasetTakeover {
     this.throttle = new TransferThrottle(cluster.config.streams(), cluster.config.bytesPerSecond());
   }
 
-  boolean isBasedOn(DatasetCatalogue present) {
+  boolean wasCreatedFromCatalogue(DatasetCatalogue present) {
     return catalogue.equals(present);
   }
 

@@ -132,7 +132,7 @@ final class DatasetWorker {
    * Returns whether the dataset was last writable on this member and no newer leader has requested
    * its handover yet.
    */
-  boolean isAwaitingReleaseRequest() {
+  boolean isAwaitingHandoverRequest() {
     DatasetCatalogue catalogue = cluster.catalogue(name);
     return catalogue != null
         && catalogue.liveMember().equals(cluster.self)
@@ -162,19 +162,20 @@ final class DatasetWorker {
 
   /**
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
-   * SnapshotOffers#offer}.
+   * SnapshotOffers#offerNewerGeneration}.
    */
   Future<Optional<OfferedGeneration>> submitOfferRequest(
       String member, @Nullable Generation heldGeneration, @Nullable Generation toResume) {
-    return submit(() -> offers.offer(member, heldGeneration, toResume));
+    return submit(() -> offers.offerNewerGeneration(member, heldGeneration, toResume));
   }
 
   /**
    * Queues a new leader's handover request for the dataset's worker thread. That thread takes the
-   * dataset offline and offers its final snapshot; see {@link SnapshotOffers#release}.
+   * dataset offline and offers its final snapshot; see {@link SnapshotOffers#handOverToNewLeader}.
    */
-  Future<Optional<OfferedGeneration>> submitReleaseRequest(long epoch, DatasetCatalogue catalogue) {
-    return submit(() -> offers.release(epoch, catalogue));
+  Future<Optional<OfferedGeneration>> submitHandoverRequest(
+      long epoch, DatasetCatalogue catalogue) {
+    return submit(() -> offers.handOverToNewLeader(epoch, catalogue));
   }
 
   /** Stops the periodic replication cycles. Requests from other members are still served. */

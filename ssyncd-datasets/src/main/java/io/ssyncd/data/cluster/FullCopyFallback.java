@@ -42,7 +42,7 @@ final class FullCopyFallback {
       failures = 0;
     }
     try {
-      transfer.run(full ? withoutBases(offer) : offer);
+      transfer.run(full ? toFullTransferOffer(offer) : offer);
       failures = 0;
     } catch (DatasetException e) {
       switch (DatasetException.reasonOf(e)) {
@@ -58,7 +58,7 @@ final class FullCopyFallback {
     }
   }
 
-  private static SnapshotOffer withoutBases(SnapshotOffer offer) {
+  private static SnapshotOffer toFullTransferOffer(SnapshotOffer offer) {
     return new SnapshotOffer() {
       @Override
       public List<Part> parts() {
@@ -73,8 +73,8 @@ final class FullCopyFallback {
       }
 
       @Override
-      public void send(StreamRequest request, OutputStream to) throws IOException {
-        offer.send(request, to);
+      public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
+        offer.buildSendArguments(request, to);
       }
     };
   }

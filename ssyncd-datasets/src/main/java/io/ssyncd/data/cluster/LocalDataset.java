@@ -42,7 +42,7 @@ final class LocalDataset {
   @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     return catalogue
-        .lineage()
+        .ancestorsOfLiveDataset()
         .filter(each -> held.contains(each.snapshot()))
         .reduce((one, other) -> other.isAfter(one) ? other : one)
         .orElse(null);
@@ -69,7 +69,7 @@ final class LocalDataset {
   Generation snapshotIfChanged(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     long nowMs = System.currentTimeMillis();
     List<DatasetSnapshot> held = disk.snapshots();
-    Generation last = uncommittedGeneration(catalogue, held).orElse(catalogue.newest());
+    Generation last = findUncommittedGeneration(catalogue, held).orElse(catalogue.newest());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
     // Check that the previous snapshot still matches its recorded state. It no longer matches if a
@@ -122,7 +122,7 @@ final class LocalDataset {
    * committed to the Raft log.
    */
   @Nullable Generation findLastTakenGeneration(DatasetCatalogue catalogue) throws IOException {
-    return uncommittedGeneration(catalogue, disk.snapshots())
+    return findUncommittedGeneration(catalogue, disk.snapshots())
         .orElse(findNewestCompleteGeneration(catalogue));
   }
 
@@ -157,8 +157,9 @@ final class LocalDataset {
   void rewindToCommonAncestor(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     Optional<DatasetSnapshot> common =
-        newestSnapshot(held.stream().filter(each -> isInLineage(each, catalogue)).toList());
-    if (common.isEmpty() || uncommittedGeneration(catalogue, held).isEmpty()) {
+        newestSnapshot(
+            held.stream().filter(each -> isAncestorOfLiveDataset(each, catalogue)).toList());
+    if (common.isEmpty() || findUncommittedGeneration(catalogue, held).isEmpty()) {
       rewind(held, common, catalogue);
     }
   }
@@ -167,9 +168,9 @@ final class LocalDataset {
    * Returns whether a snapshot is an ancestor of the leader's copy. Both ID and name must match,
    * because btrfs snapshots with different contents can share an ID.
    */
-  private static boolean isInLineage(DatasetSnapshot held, DatasetCatalogue catalogue) {
+  private static boolean isAncestorOfLiveDataset(DatasetSnapshot held, DatasetCatalogue catalogue) {
     return catalogue
-        .lineage()
+        .ancestorsOfLiveDataset()
         .map(Generation::snapshot)
         .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
   }
@@ -273,11 +274,11 @@ final class LocalDataset {
    * Returns the newest local snapshot if it was never committed to the Raft log. Its creation time
    * is unknown, so the time of the previous snapshot is used.
    */
-  private static Optional<Generation> uncommittedGeneration(
+  private static Optional<Generation> findUncommittedGeneration(
       DatasetCatalogue catalogue, List<DatasetSnapshot> held) {
     Generation before = catalogue.newest();
     return newestSnapshot(held)
-        .filter(last -> catalogue.isPending(last.name()))
+        .filter(last -> catalogue.isUncommittedSnapshot(last.name()))
         .map(
             last ->
                 new Generation(

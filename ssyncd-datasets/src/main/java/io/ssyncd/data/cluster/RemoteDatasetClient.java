@@ -122,7 +122,8 @@ final class RemoteDatasetClient implements AutoCloseable {
               }
 
               @Override
-              public void send(StreamRequest request, OutputStream to) throws IOException {
+              public void buildSendArguments(StreamRequest request, OutputStream to)
+                  throws IOException {
                 client.streamResponse(encodeSendRequest(request), throttle, to, pulledBytes);
               }
             }));

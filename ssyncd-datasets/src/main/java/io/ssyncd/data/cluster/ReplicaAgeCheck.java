@@ -85,7 +85,8 @@ final class ReplicaAgeCheck {
     Generation held = catalogue.newestHeldBy(self);
     if (held == null) {
       outdated = null;
-      return laggingReadiness("the replica must be resynchronised with the live dataset", failing);
+      return readinessOfLaggingReplica(
+          "the replica must be resynchronised with the live dataset", failing);
     }
     if (!newest.isAfter(held)) {
       outdated = null;
@@ -115,7 +116,7 @@ final class ReplicaAgeCheck {
     boolean stalled = nowNanos - progressNanos > GRACE.toNanos();
     tooOld |= stalled || (failing && nowNanos - behindNanos > GRACE.toNanos());
     return tooOld
-        ? laggingReadiness(
+        ? readinessOfLaggingReplica(
             "the replica is older than expected: it lags by more than the snapshot interval"
                 + " (data.every) plus one transfer",
             failing || stalled)
@@ -132,7 +133,7 @@ final class ReplicaAgeCheck {
     return Duration.ofNanos(Math.max(snapshotInterval.toNanos(), usualNanos));
   }
 
-  private static Readiness laggingReadiness(String reason, boolean stuck) {
+  private static Readiness readinessOfLaggingReplica(String reason, boolean stuck) {
     return stuck
         ? Readiness.notReady(reason + ", and the transfer is failing or stalled")
         : Readiness.catchingUp(reason, 0, Duration.ZERO);

@@ -35,7 +35,7 @@ final class SnapshotOffers {
    * @param held the newest generation that the requesting member has
    * @param preferred a generation whose transfer the requesting member wants to resume
    */
-  Optional<OfferedGeneration> offer(
+  Optional<OfferedGeneration> offerNewerGeneration(
       String member, @Nullable Generation held, @Nullable Generation preferred) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     boolean preferredAvailable =
@@ -66,7 +66,8 @@ final class SnapshotOffers {
    * @param catalogue the new leader's copy of the dataset's replicated metadata, needed because
    *     this member may have stopped Raft already
    */
-  Optional<OfferedGeneration> release(long epoch, DatasetCatalogue catalogue) throws IOException {
+  Optional<OfferedGeneration> handOverToNewLeader(long epoch, DatasetCatalogue catalogue)
+      throws IOException {
     leader.awaitApplicationsStopped(() -> epoch < cluster.epoch());
     if (epoch < Math.max(cluster.epoch(), state.releasedToEpoch)) {
       throw new IOException(

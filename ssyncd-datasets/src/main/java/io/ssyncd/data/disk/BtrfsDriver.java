@@ -185,7 +185,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String adopt(long epoch) throws IOException {
+  public String adoptExistingDataAsLiveDataset(long epoch) throws IOException {
     if (!isSubvolume(live)) {
       throw DatasetException.refused(
           live
@@ -227,7 +227,7 @@ final class BtrfsDriver implements DatasetDriver {
       btrfs.run(
           "subvolume", "snapshot", "-r", writablePath().toString(), snapshotPath(name).toString());
     }
-    List<String> send = send(name, base);
+    List<String> send = buildSendArguments(name, base);
     send.add(1, "--no-data");
     long bytes = btrfs.runAndParseOutput(send, BtrfsSendStreamParser::changedBytes);
     Subvolume taken = readSubvolumeInfo(snapshotPath(name));
@@ -299,8 +299,9 @@ final class BtrfsDriver implements DatasetDriver {
       }
 
       @Override
-      public void send(StreamRequest request, OutputStream to) throws IOException {
-        btrfs.copyOutputTo(BtrfsDriver.this.send(name, bases.get(request.base())), to);
+      public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
+        btrfs.copyOutputTo(
+            BtrfsDriver.this.buildSendArguments(name, bases.get(request.base())), to);
       }
     };
   }
@@ -340,11 +341,11 @@ final class BtrfsDriver implements DatasetDriver {
         () ->
             btrfs.runWithInput(
                 List.of("receive", "-q", copies.toString()),
-                to -> from.send(new SnapshotOffer.StreamRequest("", base, ""), to)));
+                to -> from.buildSendArguments(new SnapshotOffer.StreamRequest("", base, ""), to)));
   }
 
-  private interface Creation {
-    void run() throws IOException;
+  private interface SnapshotCreator {
+    void createSnapshot() throws IOException;
   }
 
   /**
@@ -352,7 +353,7 @@ final class BtrfsDriver implements DatasetDriver {
    * is on disk. The btrfs "received UUID" cannot show completeness, because btrfs writes that UUID
    * to disk before the data.
    */
-  private void createAtomically(GenerationName name, Creation creation) throws IOException {
+  private void createAtomically(GenerationName name, SnapshotCreator creation) throws IOException {
     if (Files.exists(
         snapshotPath(name),
         LinkOption
@@ -363,7 +364,7 @@ final class BtrfsDriver implements DatasetDriver {
     }
     Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));
     try {
-      creation.run();
+      creation.createSnapshot();
       syncFileSystem();
       Files.delete(marker);
       syncFileSystem();
@@ -447,7 +448,7 @@ final class BtrfsDriver implements DatasetDriver {
     return BtrfsPreservedCopies.listEntryNames(copies);
   }
 
-  private List<String> send(GenerationName name, @Nullable GenerationName base) {
+  private List<String> buildSendArguments(GenerationName name, @Nullable GenerationName base) {
     List<String> send = new ArrayList<>(List.of("send", "-q", snapshotPath(name).toString()));
     if (base != null) {
       send.addAll(2, List.of("-p", snapshotPath(base).toString()));

@@ -125,7 +125,7 @@ final class BtrfsPreservedCopies {
       if (!BtrfsSubvolumes.isSubvolume(top)) {
         all.add(top.toString());
       }
-      remove(top, proof, dryRun, /* unlink= */ true, all);
+      deleteRecursively(top, proof, dryRun, /* unlink= */ true, all);
     }
     return all;
   }
@@ -137,7 +137,7 @@ final class BtrfsPreservedCopies {
    * @param unlink false inside a subvolume, because deleting the subvolume also deletes its plain
    *     files
    */
-  private void remove(
+  private void deleteRecursively(
       Path path, DeletionProof proof, boolean dryRun, boolean unlink, List<String> found)
       throws IOException {
     boolean subvolume = BtrfsSubvolumes.isSubvolume(path);
@@ -151,7 +151,7 @@ final class BtrfsPreservedCopies {
         throw e.getCause();
       }
       for (Path child : children) {
-        remove(child, proof, dryRun, unlink && !subvolume, found);
+        deleteRecursively(child, proof, dryRun, unlink && !subvolume, found);
       }
     }
     if (subvolume) {

@@ -31,7 +31,7 @@ final class CommandOutputCache {
    * Clears the cache at the start of a replication cycle or request. Caching is disabled until the
    * first call.
    */
-  synchronized void beginStep() {
+  synchronized void enableAndClear() {
     enabled = true;
     invalidate();
   }

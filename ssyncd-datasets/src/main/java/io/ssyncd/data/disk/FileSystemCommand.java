@@ -207,7 +207,7 @@ class FileSystemCommand {
     List<String> words = new ArrayList<>(command);
     words.set(0, findTrustedExecutable(command.get(0)));
     words.addAll(arguments);
-    return new ProcessLauncher(words).inRootDirectory().inCLocale().trackDescendants().start();
+    return new ProcessLauncher(words).runInRootDirectory().useCLocale().trackDescendants().start();
   }
 
   /**
@@ -285,7 +285,7 @@ class FileSystemCommand {
 
     @Override
     public void close() throws IOException {
-      child.release();
+      child.leaveRunning();
       if (!process.isAlive() && process.exitValue() == 0) {
         // The process has already exited, so this call only closes its pipes.
         process.destroyForcibly();

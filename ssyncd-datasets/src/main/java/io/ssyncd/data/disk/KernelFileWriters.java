@@ -38,7 +38,7 @@ final class KernelFileWriters {
 
   private KernelFileWriters() {}
 
-  static List<KernelWriter> loopDevices() throws IOException {
+  static List<KernelWriter> listLoopDevices() throws IOException {
     List<KernelWriter> users = new ArrayList<>();
     if (!Files.isDirectory(BLOCK_DEVICES)) {
       return users;
@@ -62,7 +62,7 @@ final class KernelFileWriters {
    * Returns the overlay mounts and their upper directories, given the content of a {@code
    * /proc/PID/mountinfo} file.
    */
-  static List<KernelWriter> overlays(String mountinfo) {
+  static List<KernelWriter> parseOverlayMounts(String mountinfo) {
     List<KernelWriter> users = new ArrayList<>();
     for (String line : mountinfo.lines().toList()) {
       Matcher upper = UPPER_DIRECTORY.matcher(line);
@@ -80,7 +80,7 @@ final class KernelFileWriters {
    * Returns the NFS exports in the given export table that contain the directory or are located
    * below it.
    */
-  static List<String> nfsExports(Path table, Path directory) throws IOException {
+  static List<String> findOverlappingNfsExports(Path table, Path directory) throws IOException {
     String text;
     try {
       text = new String(Files.readAllBytes(table), UTF_8);

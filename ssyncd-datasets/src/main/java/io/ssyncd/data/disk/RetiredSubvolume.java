@@ -68,7 +68,7 @@ final class RetiredSubvolume {
         DeletionProof.forDuplicate(live.toString(), snapshotTransaction == 0)
             .invalidatedBy(findReasonsToKeep(subvolume))
             .invalidatedBy(
-                KernelFileWriters.nfsExports(exports, live).stream()
+                KernelFileWriters.findOverlappingNfsExports(exports, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
     if (!proof.isValid()) {

@@ -40,7 +40,7 @@ final class SubvolumeUsers {
   private SubvolumeUsers(Path subvolume, long subvolumeId) throws IOException {
     this.device = Files.getAttribute(subvolume, "unix:dev");
     this.subvolumeId = subvolumeId;
-    this.loopDevices = KernelFileWriters.loopDevices();
+    this.loopDevices = KernelFileWriters.listLoopDevices();
   }
 
   /**
@@ -110,7 +110,8 @@ final class SubvolumeUsers {
     // Look up the path of each loop device and overlay both in the inspected process's mount
     // namespace and in the daemon's own, because a container's overlay refers to a directory on the
     // host.
-    return Stream.concat(loopDevices.stream(), KernelFileWriters.overlays(mounts).stream())
+    return Stream.concat(
+            loopDevices.stream(), KernelFileWriters.parseOverlayMounts(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
         .map(KernelFileWriters.KernelWriter::name)
         .findFirst();

@@ -54,7 +54,7 @@ final class ZfsDeletion {
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       proof =
           proof
-              .invalidatedBy(describePinnedSnapshots(part.snapshots(), origins))
+              .invalidatedBy(describeHeldOrClonedSnapshots(part.snapshots(), origins))
               .invalidatedBy(findReasonsToKeepSnapshots(part.managedSnapshots(), replicaTree));
       proof =
           part.path().isEmpty()
@@ -86,7 +86,7 @@ final class ZfsDeletion {
     DeletionProof proof =
         DeletionProof.forIncompleteData(dataset)
             .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
-            .invalidatedBy(describePinnedSnapshots(laterSnapshots, pool.cloneOrigins()))
+            .invalidatedBy(describeHeldOrClonedSnapshots(laterSnapshots, pool.cloneOrigins()))
             .invalidatedBy(findUnsnapshottedChanges(part));
     if (!proof.isValid()) {
       log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
@@ -160,7 +160,7 @@ final class ZfsDeletion {
     return reasonsToKeep;
   }
 
-  private static List<String> describePinnedSnapshots(
+  private static List<String> describeHeldOrClonedSnapshots(
       List<SnapshotOrBookmark> snapshots, Set<String> origins) {
     return snapshots.stream()
         .filter(each -> each.held() || origins.contains(each.name()))

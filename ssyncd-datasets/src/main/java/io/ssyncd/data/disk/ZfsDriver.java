@@ -52,7 +52,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public void beginCycle() {
-    zfs.outputCache.beginStep();
+    zfs.outputCache.enableAndClear();
   }
 
   @Override
@@ -63,8 +63,8 @@ final class ZfsDriver implements DatasetDriver {
               + " mounts. Install the systemd drop-in data-zfs.conf, and remove ReadWritePaths from"
               + " other drop-ins");
     }
-    String liveParent = ZfsPool.parent(pool.live);
-    for (String needed : List.of(liveParent, ZfsPool.parent(pool.copies))) {
+    String liveParent = ZfsPool.parentDatasetName(pool.live);
+    for (String needed : List.of(liveParent, ZfsPool.parentDatasetName(pool.copies))) {
       if (!pool.exists(needed)) {
         throw DatasetException.refused(
             needed + " does not exist. Check that its ZFS pool is imported");
@@ -80,7 +80,8 @@ final class ZfsDriver implements DatasetDriver {
         && !pool.getProperty("encryptionroot", pool.exists(pool.live) ? pool.live : liveParent)
             .equals(
                 pool.getProperty(
-                    "encryptionroot", copiesExist ? pool.copies : ZfsPool.parent(pool.copies)))) {
+                    "encryptionroot",
+                    copiesExist ? pool.copies : ZfsPool.parentDatasetName(pool.copies)))) {
       throw DatasetException.refused(
           pool.live + " and " + pool.copies + " must have the same encryption root");
     }
@@ -123,7 +124,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String adopt(long epoch) throws IOException {
+  public String adoptExistingDataAsLiveDataset(long epoch) throws IOException {
     String guid = requireReplicableLiveParts().get(0).guid();
     ZfsPull.discardPartialTransfers(pool, epoch);
     if (pool.exists(pool.replica)) {
@@ -259,13 +260,13 @@ final class ZfsDriver implements DatasetDriver {
       preserveUnrelatedLiveDataset(epoch);
       new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
       zfs.run("rename", pool.replica, pool.live);
-    } else if (!unmountedParts().isEmpty()) {
+    } else if (!listUnmountedLiveDatasets().isEmpty()) {
       new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
     }
-    for (ZfsDatasetInfo part : unmountedParts()) {
+    for (ZfsDatasetInfo part : listUnmountedLiveDatasets()) {
       zfs.run("mount", part.name());
     }
-    if (!unmountedParts().isEmpty()) {
+    if (!listUnmountedLiveDatasets().isEmpty()) {
       throw new IOException(pool.live + " or one of its child datasets is not mounted");
     }
   }
@@ -276,7 +277,7 @@ final class ZfsDriver implements DatasetDriver {
     }
   }
 
-  private List<ZfsDatasetInfo> unmountedParts() throws IOException {
+  private List<ZfsDatasetInfo> listUnmountedLiveDatasets() throws IOException {
     return pool.listTree(pool.live).stream()
         .filter(part -> part.isMountable() && !part.isMounted())
         .sorted(MOUNT_ORDER)

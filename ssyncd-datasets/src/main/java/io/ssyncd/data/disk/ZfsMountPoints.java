@@ -38,7 +38,7 @@ final class ZfsMountPoints {
     this.pool = pool;
     this.tree = pool.replicaOrLiveTree();
     this.mounts = pool.mounts.read();
-    String liveParent = ZfsPool.parent(pool.live);
+    String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (tree.isEmpty() || !pool.exists(liveParent)) {
       return;
     }
@@ -46,7 +46,7 @@ final class ZfsMountPoints {
         new HashMap<>(Map.of(liveParent, pool.getProperty("mountpoint", liveParent)));
     for (ZfsDatasetInfo part : tree) {
       String name = pool.live + part.path();
-      String parent = ZfsPool.parent(name);
+      String parent = ZfsPool.parentDatasetName(name);
       String point =
           part.localProperties().contains("mountpoint")
               ? part.propertyValue("mountpoint")
@@ -61,7 +61,7 @@ final class ZfsMountPoints {
   /** Returns the mount points that contain local files which mounting the dataset would hide. */
   List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
-    for (MountPoint point : unmountedTopLevelPoints()) {
+    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
       if (hasFiles(point, point.path(), localPath(point.path()))) {
         strays.add(point.path().toString());
       }
@@ -72,7 +72,7 @@ final class ZfsMountPoints {
   /** Returns the reasons why the dataset could not be mounted on this host. */
   List<String> findMountObstacles() throws IOException {
     List<String> obstacles = new ArrayList<>();
-    String liveParent = ZfsPool.parent(pool.live);
+    String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (!pool.exists(liveParent)) {
       obstacles.add(liveParent + " does not exist");
     } else if (!tree.isEmpty()
@@ -88,7 +88,7 @@ final class ZfsMountPoints {
         .findFirst()
         .ifPresent(
             part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
-    for (MountPoint point : unmountedTopLevelPoints()) {
+    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
       if (!Files.exists(localPath(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
         while (!Files.exists(localPath(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
@@ -143,7 +143,7 @@ final class ZfsMountPoints {
    * Returns the outermost mount points of the dataset tree on which the dataset is not mounted yet.
    * These mount points are still ordinary directories of the host's own file systems.
    */
-  private List<MountPoint> unmountedTopLevelPoints() {
+  private List<MountPoint> findUnmountedTopLevelMountPoints() {
     List<Path> mounted =
         mounts.stream()
             .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))

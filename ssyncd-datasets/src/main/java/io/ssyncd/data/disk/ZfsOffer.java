@@ -46,10 +46,10 @@ final class ZfsOffer implements SnapshotOffer {
 
   @Override
   public List<Part> parts() {
-    return parts.stream().map(this::describe).toList();
+    return parts.stream().map(this::toOfferedPart).toList();
   }
 
-  private Part describe(ZfsDatasetInfo part) {
+  private Part toOfferedPart(ZfsDatasetInfo part) {
     Map<String, String> properties = part.replicaProperties();
     if (part.isEncrypted()) {
       properties.put(ENCRYPTED, "yes");
@@ -57,18 +57,18 @@ final class ZfsOffer implements SnapshotOffer {
     return new Part(
         part.path(),
         part.snapshot(name).orElseThrow().guid(),
-        bases(part).map(SnapshotOrBookmark::guid).toList(),
+        incrementalBaseCandidates(part).map(SnapshotOrBookmark::guid).toList(),
         properties);
   }
 
-  private Stream<SnapshotOrBookmark> bases(ZfsDatasetInfo part) {
+  private Stream<SnapshotOrBookmark> incrementalBaseCandidates(ZfsDatasetInfo part) {
     long before = part.snapshot(name).orElseThrow().transaction();
     return Stream.concat(part.snapshots().stream(), part.bookmarks().stream())
         .filter(each -> each.generation().isPresent() && each.transaction() < before);
   }
 
   @Override
-  public void send(StreamRequest request, OutputStream to) throws IOException {
+  public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
     pool.zfs.copyOutputTo(
         request.token().isEmpty()
             ? newSendArguments(request)
@@ -94,7 +94,7 @@ final class ZfsOffer implements SnapshotOffer {
     }
     if (!request.base().isEmpty()) {
       SnapshotOrBookmark base =
-          bases(part)
+          incrementalBaseCandidates(part)
               .filter(each -> each.guid().equals(request.base()))
               .findFirst()
               .orElseThrow(

@@ -82,7 +82,7 @@ final class ZfsPool {
     this.intentLogs = new ZfsIntentLogs(this);
   }
 
-  static String parent(String dataset) {
+  static String parentDatasetName(String dataset) {
     return dataset.replaceFirst("/[^/]*$", "");
   }
 
@@ -239,16 +239,16 @@ final class ZfsPool {
                     new ZfsDatasetInfo(
                         name,
                         name.substring(top.length()),
-                        its.required("guid"),
+                        its.requireValue("guid"),
                         its.values(),
                         its.own(),
-                        snapshotsOrBookmarks(all, name + "@"),
-                        snapshotsOrBookmarks(all, name + "#"))));
+                        parseSnapshotsOrBookmarks(all, name + "@"),
+                        parseSnapshotsOrBookmarks(all, name + "#"))));
     return parts;
   }
 
   private record Properties(Map<String, String> values, Set<String> own) {
-    String required(String name) {
+    String requireValue(String name) {
       return Objects.requireNonNull(values.get(name), name);
     }
   }
@@ -272,7 +272,7 @@ final class ZfsPool {
     return all;
   }
 
-  private static List<SnapshotOrBookmark> snapshotsOrBookmarks(
+  private static List<SnapshotOrBookmark> parseSnapshotsOrBookmarks(
       SortedMap<String, Properties> all, String prefix) {
     List<SnapshotOrBookmark> marks = new ArrayList<>();
     all.subMap(prefix, prefix + Character.MAX_VALUE)
@@ -282,8 +282,8 @@ final class ZfsPool {
               marks.add(
                   new SnapshotOrBookmark(
                       name,
-                      its.required("guid"),
-                      Long.parseLong(its.required("createtxg")),
+                      its.requireValue("guid"),
+                      Long.parseLong(its.requireValue("createtxg")),
                       place == null ? null : place.substring(1),
                       !its.values().getOrDefault("userrefs", "0").equals("0")));
             });

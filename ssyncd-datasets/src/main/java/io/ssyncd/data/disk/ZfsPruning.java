@@ -58,10 +58,10 @@ final class ZfsPruning {
     if (tree.isEmpty()) {
       return;
     }
-    Set<GenerationName> retained = generations(tree.subList(0, 1));
+    Set<GenerationName> retained = collectGenerationNames(tree.subList(0, 1));
     retained.removeAll(obsolete);
     long newest = retained.stream().mapToLong(GenerationName::number).max().orElse(0);
-    List<GenerationName> oldestFirst = new ArrayList<>(generations(tree));
+    List<GenerationName> oldestFirst = new ArrayList<>(collectGenerationNames(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
       // Besides the obsolete generations, prune older ones that exist only on child datasets. Those
@@ -86,7 +86,7 @@ final class ZfsPruning {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
       if (hasOnlyManagedSnapshots(deleted)
-          && Collections.disjoint(generations(deleted), retained)
+          && Collections.disjoint(collectGenerationNames(deleted), retained)
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
               .noneMatch(each -> origins.contains(each.name()))) {
@@ -126,11 +126,12 @@ final class ZfsPruning {
   private void destroyRemovedChild(List<ZfsDatasetInfo> parts) throws IOException {
     String top = parts.get(0).name();
     GenerationName last =
-        Collections.max(generations(parts), Comparator.comparingLong(GenerationName::number));
+        Collections.max(
+            collectGenerationNames(parts), Comparator.comparingLong(GenerationName::number));
     DeletionProof proof =
         deletionProofForChildOnlyGeneration(last)
             .invalidatedBy(
-                generations(parts).stream().anyMatch(each -> each.epoch() == 0),
+                collectGenerationNames(parts).stream().anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
     for (ZfsDatasetInfo part : parts) {
       proof = proof.invalidatedBy(new ZfsDeletion(pool).findUnsnapshottedChanges(part));
@@ -194,7 +195,7 @@ final class ZfsPruning {
     }
   }
 
-  private static Set<GenerationName> generations(List<ZfsDatasetInfo> parts) {
+  private static Set<GenerationName> collectGenerationNames(List<ZfsDatasetInfo> parts) {
     return parts.stream()
         .flatMap(part -> part.snapshots().stream())
         .flatMap(each -> each.generation().stream())

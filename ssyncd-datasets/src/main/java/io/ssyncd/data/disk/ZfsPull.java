@@ -87,7 +87,7 @@ final class ZfsPull {
   void run() throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
-        runOnce();
+        attemptPull();
         return;
       } catch (ZfsReceive.SnapshotRaceException e) {
         if (attempt == MAX_ATTEMPTS) {
@@ -98,7 +98,7 @@ final class ZfsPull {
     }
   }
 
-  private void runOnce() throws IOException {
+  private void attemptPull() throws IOException {
     pool.invalidateCache();
     validateOffer();
     try {
@@ -176,7 +176,7 @@ final class ZfsPull {
   private void transferWithFullCopyFallback() throws IOException {
     int known = needsFullCopy.size();
     try {
-      transferAsPlanned();
+      planAndRunTransfers();
     } catch (DatasetException e) {
       if (needsFullCopy.size() == known) {
         throw e;
@@ -187,7 +187,7 @@ final class ZfsPull {
     }
   }
 
-  private void transferAsPlanned() throws IOException {
+  private void planAndRunTransfers() throws IOException {
     List<ZfsDatasetInfo> replicaTree = rewindReplicaIfNeeded();
     List<ZfsDatasetInfo> incoming = pool.listTree(pool.incoming);
     Map<String, ZfsDatasetInfo> byGuid = new HashMap<>();
@@ -201,7 +201,7 @@ final class ZfsPull {
     if (!replicaTree.isEmpty()
         && transfers.get(0).target() == null
         && offered.get(0).bases().isEmpty()) {
-      requireFewReplacedReplicas();
+      checkPreservedReplicaLimit();
     }
     boolean inPlace =
         incoming.isEmpty()
@@ -234,7 +234,7 @@ final class ZfsPull {
    * Throws if too many former replicas are preserved, because a recurring failure would otherwise
    * fill the pool with full copies.
    */
-  private void requireFewReplacedReplicas() throws IOException {
+  private void checkPreservedReplicaLimit() throws IOException {
     List<String> replaced = layout.replacedReplicas();
     if (replaced.size() >= MAX_REPLACED_COPIES) {
       throw DatasetException.refused(

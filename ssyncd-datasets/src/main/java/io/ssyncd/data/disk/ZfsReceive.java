@@ -64,7 +64,8 @@ final class ZfsReceive {
    * dataset that is still incomplete.
    */
   void receiveFull(String dataset) throws IOException {
-    pool.zfs.runWithInput(receiveArguments(dataset), to -> from.send(request, to));
+    pool.zfs.runWithInput(
+        buildReceiveArguments(dataset), to -> from.buildSendArguments(request, to));
   }
 
   /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
@@ -78,10 +79,10 @@ final class ZfsReceive {
     pool.intentLogs.replayOnce(target);
     try {
       pool.zfs.runWithInput(
-          receiveArguments(target.name()),
+          buildReceiveArguments(target.name()),
           to -> {
             LastByteDelayingStream stream = new LastByteDelayingStream(to);
-            from.send(request, stream);
+            from.buildSendArguments(request, stream);
             to.flush();
             destroyNewSnapshots(target);
             stream.writeDelayedByte();
@@ -149,7 +150,7 @@ final class ZfsReceive {
         List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", part.name()));
   }
 
-  private List<String> receiveArguments(String dataset) throws IOException {
+  private List<String> buildReceiveArguments(String dataset) throws IOException {
     return List.of("receive", pool.isOpenZfs() ? "-us" : "-u", dataset);
   }
 

@@ -125,8 +125,8 @@ final class ZfsReplicaLayout {
         Optional<GenerationName> complete =
             GenerationName.fromSnapshotName(pool.getProperty(ZfsPool.COMPLETE_PROPERTY, dataset));
         if (complete.isPresent()) {
-          moveOutMisplacedParts(complete.get(), epoch);
-          moveInIncomingParts(complete.get());
+          moveMisplacedDatasetsOutOfReplica(complete.get(), epoch);
+          moveReceivedDatasetsIntoReplica(complete.get());
           deletion.discardIncoming(epoch);
         }
       }
@@ -163,7 +163,8 @@ final class ZfsReplicaLayout {
    * Moves out of the replica every dataset that is not at its target path, or that has an ancestor
    * which is not.
    */
-  private void moveOutMisplacedParts(GenerationName name, long epoch) throws IOException {
+  private void moveMisplacedDatasetsOutOfReplica(GenerationName name, long epoch)
+      throws IOException {
     Set<String> staying = new HashSet<>(Set.of(pool.copies));
     Deque<ZfsDatasetInfo> leaving = new ArrayDeque<>();
     Set<String> notInGeneration = new HashSet<>();
@@ -172,7 +173,8 @@ final class ZfsReplicaLayout {
       if (targetPath.isEmpty()) {
         notInGeneration.add(part.name());
       }
-      if (targetPath.equals(Optional.of(part.path())) && staying.contains(parent(part))) {
+      if (targetPath.equals(Optional.of(part.path()))
+          && staying.contains(parentDatasetName(part))) {
         staying.add(part.name());
       } else {
         leaving.push(part);
@@ -183,7 +185,7 @@ final class ZfsReplicaLayout {
         zfs.run("rename", part.name(), pool.incoming + "/" + part.guid());
       } else if (part.path().isEmpty()) {
         preserveEntireReplica(epoch);
-      } else if (!notInGeneration.contains(parent(part))) {
+      } else if (!notInGeneration.contains(parentDatasetName(part))) {
         retireRemovedChild(part, epoch);
       }
     }
@@ -212,7 +214,7 @@ final class ZfsReplicaLayout {
         pool.copies + "/" + pool.copyNames.newRemovedChildName(epoch, pool.childNamesInCopies()));
   }
 
-  private void moveInIncomingParts(GenerationName name) throws IOException {
+  private void moveReceivedDatasetsIntoReplica(GenerationName name) throws IOException {
     SortedMap<String, String> byTargetPath = new TreeMap<>();
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       part.snapshot(name)
@@ -224,7 +226,7 @@ final class ZfsReplicaLayout {
     }
   }
 
-  private static String parent(ZfsDatasetInfo part) {
+  private static String parentDatasetName(ZfsDatasetInfo part) {
     return part.name().substring(0, part.name().lastIndexOf('/'));
   }
 }

@@ -67,7 +67,7 @@ public final class DatasetStreamServer implements AutoCloseable {
       listener.close();
       throw e;
     }
-    Threads.startDaemon("data-port", this::accept);
+    Threads.startDaemon("data-port", this::runAcceptLoop);
   }
 
   /** Returns the port on which the server listens. */
@@ -98,7 +98,7 @@ public final class DatasetStreamServer implements AutoCloseable {
         });
   }
 
-  private void accept() {
+  private void runAcceptLoop() {
     try {
       while (true) {
         Socket socket = listener.accept();
@@ -111,7 +111,7 @@ public final class DatasetStreamServer implements AutoCloseable {
           long since = System.nanoTime();
           open.put(
               socket, () -> System.nanoTime() - since > DatasetConnection.IDLE_TIMEOUT.toNanos());
-          Threads.startDaemon("data-send", () -> serve(socket));
+          Threads.startDaemon("data-send", () -> serveConnection(socket));
         } else {
           log.debug(
               "Rejected a connection to data.port from {}, which has {} open connections.",
@@ -128,7 +128,7 @@ public final class DatasetStreamServer implements AutoCloseable {
     }
   }
 
-  private void serve(Socket socket) {
+  private void serveConnection(Socket socket) {
     try (socket) {
       DatasetConnection connection = tls.openAsServer(socket);
       open.put(socket, () -> connection.isIdleFor(DatasetConnection.IDLE_TIMEOUT));

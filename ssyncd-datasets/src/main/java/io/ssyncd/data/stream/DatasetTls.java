@@ -60,7 +60,9 @@ public final class DatasetTls {
 
     SSLSocket socket =
         (SSLSocket)
-            context().getSocketFactory().createSocket(tcpSocket, null, tcpSocket.getPort(), true);
+            getOrReloadSslContext()
+                .getSocketFactory()
+                .createSocket(tcpSocket, null, tcpSocket.getPort(), true);
     socket.setUseClientMode(client);
     socket.setNeedClientAuth(true);
     socket.setEnabledProtocols(new String[] {"TLSv1.3"});
@@ -81,12 +83,12 @@ public final class DatasetTls {
     }
   }
 
-  private synchronized SSLContext context() throws IOException {
+  private synchronized SSLContext getOrReloadSslContext() throws IOException {
     String now = files.fingerprint();
     if (context == null || !now.equals(fingerprint)) {
       fingerprint = now;
       try {
-        context = load();
+        context = loadSslContext();
       } catch (CredentialsException | GeneralSecurityException e) {
         if (context == null) {
           throw new IOException(e.getMessage(), e);
@@ -100,7 +102,8 @@ public final class DatasetTls {
     return context;
   }
 
-  private SSLContext load() throws CredentialsException, GeneralSecurityException, IOException {
+  private SSLContext loadSslContext()
+      throws CredentialsException, GeneralSecurityException, IOException {
     Credentials credentials = Credentials.load(files, self);
     // The key store exists only in memory. JKS is used because PKCS12 would take about a second.
     KeyStore store = KeyStore.getInstance("JKS");

@@ -83,7 +83,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void keepsAbsentMembersBaseUntilTimeoutAndRemembersItAfterwards() {
+  void baseSnapshotOfAbsentMemberIsPrunedAfterTimeoutButStaysRecorded() {
     DatasetCatalogue held = STARTED.withReplicaReport("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
@@ -116,7 +116,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void failoverMarksNewerReplicasAsDivergedAndNamesThem() {
+  void failoverMarksAndReportsReplicasAheadOfNewLeaderAsDiverged() {
     DatasetCatalogue before =
         STARTED
             .withNewest(generationAt(2))
@@ -126,7 +126,7 @@ class DatasetCatalogueTest {
     DatasetCatalogue next = before.afterTakeover(8, "b", "other", generationAt(1), 2 * MINUTE);
 
     assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
-    assertThat(next.lineage()).containsOnly(generationAt(1));
+    assertThat(next.ancestorsOfLiveDataset()).containsOnly(generationAt(1));
     assertThat(next.replicas()).containsOnlyKeys("a", "c");
     assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
   }

@@ -13,7 +13,7 @@ class DatasetSnapshotResponseTest {
       new Generation(new DatasetSnapshot(new GenerationName(7, 2), "id", 0), 1, 2, 3);
 
   @Test
-  void readsTheResponseOfRelease1() throws IOException {
+  void decodesOldResponseFormatWithoutIncompleteFlag() throws IOException {
     byte[] response = DatasetCodec.encodeMessage(out -> DatasetCodec.write(out, NEWEST));
 
     assertThat(DatasetSnapshotResponse.decode(response))
@@ -21,7 +21,7 @@ class DatasetSnapshotResponseTest {
   }
 
   @Test
-  void appendsTheFlagAfterTheFieldsOfRelease1() throws IOException {
+  void encodesIncompleteFlagLastForBackwardCompatibility() throws IOException {
     DatasetSnapshotResponse result = new DatasetSnapshotResponse(NEWEST, true);
 
     assertThat(DatasetCodec.readGeneration(DatasetCodec.openMessageForReading(result.encode())))

@@ -22,7 +22,7 @@ class FullCopyFallbackTest {
         }
 
         @Override
-        public void send(StreamRequest request, OutputStream to) {}
+        public void buildSendArguments(StreamRequest request, OutputStream to) {}
       };
 
   private final FullCopyFallback fallback = new FullCopyFallback("www");
@@ -47,14 +47,14 @@ class FullCopyFallbackTest {
   }
 
   @Test
-  void triesAFullCopyAfterTwoFailuresAndThenAnIncrementalOneAgain() {
+  void triesOneFullCopyAfterTwoFailuresThenReturnsToIncrementalTransfers() {
     pullWithFailure(4, new DatasetException(Reason.FAILED, "Operation not permitted"));
 
     assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
   }
 
   @Test
-  void ignoresNetworkFailuresFullDisksAndFailuresBeforeASuccess() throws IOException {
+  void networkErrorsFullDisksAndNonConsecutiveFailuresDoNotTriggerFullCopy() throws IOException {
     pullWithFailure(3, new IOException("Connection reset"));
     pullWithFailure(3, new DatasetException(Reason.FULL, "No space left on device"));
     pullWithFailure(1, new DatasetException(Reason.FAILED, "once"));

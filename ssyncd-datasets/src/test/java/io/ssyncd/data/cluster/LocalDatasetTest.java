@@ -41,7 +41,7 @@ class LocalDatasetTest {
         }
 
         @Override
-        public void send(StreamRequest request, OutputStream to) {}
+        public void buildSendArguments(StreamRequest request, OutputStream to) {}
       };
 
   /**
@@ -49,7 +49,7 @@ class LocalDatasetTest {
    * full copy would prolong the outage.
    */
   @Test
-  void aPullThatKeepsFailingStaysIncremental() {
+  void repeatedlyFailingPullDoesNotFallBackToFullCopy() {
     List<List<String>> bases = new ArrayList<>();
     DatasetException failure =
         new DatasetException(DatasetException.Reason.FAILED, "not permitted");

@@ -44,7 +44,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void anIdleDatasetIsReadyWhileTheLeaderConfirmsIt() {
+  void replicaOfIdleDatasetIsReadyWhileLeaderKeepsConfirmingNewestSnapshot() {
     for (int second = 0; second <= 600; second += 60) {
       catalogue = catalogue.withNewest(generation(1, second));
       assertThat(readinessAt(second)).isEqualTo(READY);
@@ -56,7 +56,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void oneTransferMayTakeAsLongAsItMakesProgress() {
+  void replicaStaysReadyDuringSlowTransferThatMakesProgress() {
     // The timestamp of the generation above simulates a forward step of the leader's clock.
     catalogue = catalogue.withNewest(generation(2, 3600));
     for (int second = 60; second < 115; second += 5) {
@@ -66,7 +66,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void aStalledTransferIsNotReadyUntilItCompletes() {
+  void replicaIsNotReadyAfterTransferStallsUntilTransferCompletes() {
     catalogue = catalogue.withNewest(generation(2, 60));
     assertThat(readinessAt(60)).isEqualTo(READY);
     assertThat(readinessAt(80)).isEqualTo(NOT_READY);
@@ -77,7 +77,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void transfersThatKeepFailingAreNoProgress() {
+  void replicaIsNotReadyWhenTransfersKeepFailingDespiteReceivingBytes() {
     catalogue = catalogue.withNewest(generation(2, 60));
     failing = true;
     assertThat(readinessAt(60)).isEqualTo(READY);
@@ -86,7 +86,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void aMemberThatWasAwayCatchesUp() {
+  void replicaManySnapshotsBehindIsCatchingUpUntilTransferCompletes() {
     catalogue = catalogue.withNewest(generation(30, 1800));
     assertThat(readinessAt(0)).isEqualTo(CATCHING_UP);
     completeTransfer();
@@ -101,14 +101,14 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void aLeadersLongerIntervalIsLearned() {
+  void ageLimitAdaptsToLongerSnapshotIntervalOfLeader() {
     confirmUnchangedAt(0, 300, 600);
     assertThat(readinessAt(899)).isEqualTo(READY);
     assertThat(readinessAt(920)).isEqualTo(NOT_READY);
   }
 
   @Test
-  void oneOutageDoesNotExtendTheInterval() {
+  void singleLongGapBetweenSnapshotsDoesNotRaiseAgeLimit() {
     confirmUnchangedAt(0, 60, 3600);
     assertThat(readinessAt(3680)).isEqualTo(NOT_READY);
   }

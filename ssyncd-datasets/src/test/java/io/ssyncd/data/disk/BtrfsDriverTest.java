@@ -78,7 +78,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesWritesOfUndetectableProcess() throws IOException {
+  void stepDownPreservesLateWritesOfProcessThatDaemonCannotInspect() throws IOException {
     try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
       a.host
           .run(
@@ -154,7 +154,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void keepsAWriteBetweenTheLastSnapshotAndTheStepDown() throws IOException {
+  void preservesDataWrittenBetweenLastSnapshotAndStepDown() throws IOException {
     a.driver.takeOffline(EPOCH);
     a.snapshot(2);
     Files.writeString(a.fileInCopy(a.set.name() + ".down", "text"), "too late");
@@ -170,7 +170,7 @@ class BtrfsDriverTest extends DriverContract {
    * simulates a writer that the search cannot find.
    */
   @Test
-  void keepsWhatAnUndetectedWriterWritesAndRefusesNewFiles() throws IOException {
+  void preservesDataOfUndetectedWriterInReadOnlySubvolume() throws IOException {
     a.beforeCommand =
         command -> {
           if (command.get(0).equals("property")) {
@@ -216,7 +216,8 @@ class BtrfsDriverTest extends DriverContract {
 
   @ParameterizedTest
   @CsvSource({"'',true", "/..,true", "/my\\040share,true", "-other,false"})
-  void anNfsExportKeepsTheFormerLiveSubvolume(String suffix, boolean kept) throws IOException {
+  void formerLiveSubvolumeIsPreservedIfExportedOverNfs(String suffix, boolean kept)
+      throws IOException {
     Path export = Path.of(a.set.live() + suffix).normalize();
     Files.writeString(a.nfsExports(), export + "\t10.0.0.0/8(rw,sync,no_subtree_check)\n");
 
@@ -284,7 +285,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesAStandbysDirectoryThatCannotBeMovedIntoCopies() throws IOException {
+  void takeoverPreservesDirectoryAtLivePathEvenIfCopiesAreInAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.live()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
@@ -306,7 +307,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void dropDoesNotFollowALinkThatWasAtTheLivePath() throws IOException {
+  void droppingPreservedSymlinkDoesNotDeleteLinkTarget() throws IOException {
     b.sh("mkdir $1-target; echo kept > $1-target/text; ln -s \"$PWD/$1-target\" $1");
     b.goLive(1);
 

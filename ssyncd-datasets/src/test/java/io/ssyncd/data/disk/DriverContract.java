@@ -52,8 +52,8 @@ abstract class DriverContract {
     for (String name : List.of("a", "b")) {
       hosts.add(
           kind == Dataset.FileSystem.ZFS
-              ? DataHost.zfs(dir.resolve(name))
-              : DataHost.btrfs(dir.resolve(name)));
+              ? DataHost.createWithZfs(dir.resolve(name))
+              : DataHost.createWithBtrfs(dir.resolve(name)));
     }
   }
 
@@ -97,7 +97,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void activationAndTakeDownAreNotChangesButDeletionIs() throws IOException {
+  void fileDeletionCountsAsChangeButGoingLiveOrOfflineDoesNot() throws IOException {
     b.goLive(1);
     b.driver.takeOffline(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
@@ -155,7 +155,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void fullCopyPreservesOldReplicaWithoutCommonSnapshot() throws IOException {
+  void pullsFullCopyAndPreservesOldReplicaIfNoCommonSnapshotExists() throws IOException {
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);
     a.driver.prune(Set.of(generation(1)), Set.of());
@@ -186,7 +186,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void refusesToTakeDownDatasetInUse() throws IOException {
+  void refusesToTakeDatasetOfflineWhileFileIsOpen() throws IOException {
     try (OutputStream open = Files.newOutputStream(a.file("log"))) {
       assertThatThrownBy(() -> a.driver.takeOffline(EPOCH))
           .isInstanceOfSatisfying(

@@ -247,9 +247,10 @@ final class TestDisk {
           }
 
           @Override
-          public void send(StreamRequest request, OutputStream to) throws IOException {
+          public void buildSendArguments(StreamRequest request, OutputStream to)
+              throws IOException {
             ByteArrayOutputStream stream = new ByteArrayOutputStream();
-            offer.send(request, stream);
+            offer.buildSendArguments(request, stream);
             pulledBytes.addAndGet(stream.size());
             if (breaks.test(request)) {
               to.write(stream.toByteArray(), 0, stream.size() / 2);

@@ -43,7 +43,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void cachesListingUntilOwnChangeOrNextStep() throws IOException {
+  void cachesSnapshotListUntilDriverChangesPoolOrNextCycleBegins() throws IOException {
     a.write("text", "more");
     DatasetSnapshot second = a.snapshot(2);
     b.driver.beginCycle();
@@ -214,7 +214,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullCopiesKeepTheHostsPropertiesAndDoNotPileUp() throws IOException {
+  void fullTransfersKeepLocalZfsPropertiesAndLimitNumberOfPreservedReplicas() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -234,7 +234,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void localPropertiesSurviveRewindDespiteCrashes() throws IOException {
+  void localZfsPropertiesSurviveReplicaRollbackDespiteCrashes() throws IOException {
     createAndReplicateChildren("p");
     DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
@@ -257,7 +257,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void filesAtAMountPointAreReportedPreservedAndDropped() throws IOException {
+  void localFilesUnderMountPointAreReportedThenPreservedAndCanBeDropped() throws IOException {
     Files.createDirectories(b.file("empty"));
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     b.write("only-here", "of b");
@@ -284,7 +284,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void otherMountsAreReportedOnTheLeaderAndOnAStandby() throws IOException {
+  void reportsUnrelatedMountsInsideLiveDatasetAndAtStandbyMountPoint() throws IOException {
     a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
     b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
 
@@ -307,7 +307,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void missingMountPointBlocksFailoverOnlyIfInherited() throws IOException {
+  void mountpointNoneBlocksFailoverOnlyIfInheritedFromParentDataset() throws IOException {
     String above = "tank/unmounted-" + b.set.name();
     b.zfs("create", "-o", "mountpoint=none", above);
     b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.copies());
@@ -334,7 +334,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void aDryRunListsEveryDatasetAndSnapshot() throws IOException {
+  void dryRunOfDroppingPreservedCopyListsAllDatasetsAndSnapshots() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("snapshot", replicaNameOnB() + "/p@mine");
     b.driver.rewind(null, EPOCH);
@@ -380,7 +380,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningPreservesModifiedDeletedChildrenAndLocalOnlyChildren() throws IOException {
+  void pruningPreservesChildDatasetsMissingOnLeaderIfCreatedOrModifiedLocally() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("create", replicaNameOnB() + "/own");
     a.driver.takeOffline(EPOCH);
@@ -450,7 +450,7 @@ class ZfsDriverTest extends DriverContract {
             new SnapshotOffer.StreamRequest("/../copies", "", ""),
             new SnapshotOffer.StreamRequest("", "1", ""),
             new SnapshotOffer.StreamRequest("", "", "-R"))) {
-      assertThatThrownBy(() -> offer.send(request, OutputStream.nullOutputStream()))
+      assertThatThrownBy(() -> offer.buildSendArguments(request, OutputStream.nullOutputStream()))
           .isInstanceOfSatisfying(
               DatasetException.class,
               e ->

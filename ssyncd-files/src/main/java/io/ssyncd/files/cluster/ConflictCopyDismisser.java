@@ -21,15 +21,16 @@ final class ConflictCopyDismisser {
     // conflict copies.
     return sets.peers()
         .refresh()
-        .thenCompose(refreshed -> dismissAll(sets, set))
+        .thenCompose(refreshed -> dismissOnMembersWithCopies(sets, set))
         .thenCompose(results -> sets.peers().refresh().thenApply(refreshed -> results));
   }
 
-  private static CompletableFuture<List<Dismissal>> dismissAll(LocalFileSets sets, String set) {
+  private static CompletableFuture<List<Dismissal>> dismissOnMembersWithCopies(
+      LocalFileSets sets, String set) {
     List<CompletableFuture<Dismissal>> results =
         sets.context().link().members().stream()
             .filter(member -> reportedCopyCount(sets, member, set) > 0)
-            .map(member -> dismiss(sets, member, set))
+            .map(member -> dismissOnMember(sets, member, set))
             .toList();
     return CompletableFuture.allOf(results.toArray(CompletableFuture[]::new))
         .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
@@ -40,7 +41,7 @@ final class ConflictCopyDismisser {
     return state == null ? 0 : state.displaced().count();
   }
 
-  private static CompletableFuture<Dismissal> dismiss(
+  private static CompletableFuture<Dismissal> dismissOnMember(
       LocalFileSets sets, ClusterLink.Member member, String set) {
     int reported = reportedCopyCount(sets, member, set);
     Bytes request = FileSetPeerRequest.dismissRequest(set).encode();

@@ -44,7 +44,8 @@ record ConflictCopyReport(int count, List<String> newest) {
     List<String> lines = new ArrayList<>();
     int bytes = 0;
     for (int at = copies.size() - 1; at >= 0 && lines.size() < MAX_LISTED_COPIES; at--) {
-      String line = printable(describe(root, copies.get(at)));
+      String line =
+          truncateAndReplaceControlCharacters(describeOverwrittenEdit(root, copies.get(at)));
       bytes += line.getBytes(StandardCharsets.UTF_8).length;
       if (bytes > MAX_BYTES && !lines.isEmpty()) {
         break;
@@ -54,12 +55,12 @@ record ConflictCopyReport(int count, List<String> newest) {
     return new ConflictCopyReport(copies.size(), lines);
   }
 
-  private static String describe(Path root, DisplacedEdit each) {
+  private static String describeOverwrittenEdit(Path root, DisplacedEdit each) {
     if (each.hasCopy()) {
       return "the edit of "
           + each.path()
           + " was overwritten because "
-          + each.reason()
+          + each.describeCause()
           + ". The conflict copy is "
           + root
           + "/"
@@ -71,11 +72,11 @@ record ConflictCopyReport(int count, List<String> newest) {
             : "the change of " + each.path() + " to " + each.undone();
     return change
         + " was undone because "
-        + each.reason()
+        + each.describeCause()
         + ". Repeat the change if you still need it";
   }
 
-  private static String printable(String text) {
+  private static String truncateAndReplaceControlCharacters(String text) {
     return text.substring(0, Math.min(text.length(), MAX_LINE_CHARS))
         .replaceAll("[\\p{Cc}\\p{Cf}]", "?");
   }
@@ -92,7 +93,7 @@ record ConflictCopyReport(int count, List<String> newest) {
     int count = in.readInt();
     List<String> lines = new ArrayList<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {
-      lines.add(printable(in.readUTF()));
+      lines.add(truncateAndReplaceControlCharacters(in.readUTF()));
     }
     return new ConflictCopyReport(count, lines);
   }

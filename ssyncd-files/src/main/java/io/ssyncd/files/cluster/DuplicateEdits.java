@@ -27,7 +27,7 @@ final class DuplicateEdits {
    * Returns whether the local directory already contains at least one of the file changes between
    * the {@code base} and {@code incoming} versions.
    */
-  static boolean wasMadeBeforeInstall(Manifest base, Manifest local, Manifest incoming) {
+  static boolean hasDuplicateEditBeforeInstall(Manifest base, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> before = base.byPath();
     Map<String, TreeEntry> here = local.byPath();
     return incoming.entries().stream()
@@ -41,7 +41,8 @@ final class DuplicateEdits {
    * outgoing}) version already has, and the {@code incoming} version would remove that content.
    * Such a write is visible only in the file's modification time.
    */
-  static boolean wasMadeAfterInstall(Manifest outgoing, Manifest local, Manifest incoming) {
+  static boolean hasDuplicateEditAfterInstall(
+      Manifest outgoing, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();
     Map<String, TreeEntry> after = incoming.byPath();
     for (TreeEntry entry : outgoing.entries()) {

@@ -34,7 +34,7 @@ final class FileSelectionGuard {
     this.stateFile = stateFile;
   }
 
-  private List<ClusterLink.Member> otherMembers() {
+  private List<ClusterLink.Member> otherMembersHoldingSet() {
     return FileSetPeerStates.membersHoldingSet(link, set).stream()
         .filter(member -> !member.self())
         .toList();
@@ -56,7 +56,7 @@ final class FileSelectionGuard {
     }
     Set<String> before = stateFile.membersWithSameSelection(own.selectionHash());
     Set<String> agreed = new TreeSet<>();
-    for (ClusterLink.Member member : otherMembers()) {
+    for (ClusterLink.Member member : otherMembersHoldingSet()) {
       if (peers.hasReported(member)
           ? peers.stateOf(member, set.name()) != null && !hasDifferentSelection(member)
           : before.contains(member.name())) {
@@ -73,7 +73,7 @@ final class FileSelectionGuard {
   /** Returns why this member must not publish now, or an empty string if it may. */
   String publishBlockedReason() {
     List<String> differing =
-        otherMembers().stream()
+        otherMembersHoldingSet().stream()
             .filter(member -> member.reachable() && hasDifferentSelection(member))
             .map(ClusterLink.Member::name)
             .toList();
@@ -90,7 +90,7 @@ final class FileSelectionGuard {
     recordMatchingMembers();
     Set<String> agreed = stateFile.membersWithSameSelection(own.selectionHash());
     List<String> unknown =
-        otherMembers().stream()
+        otherMembersHoldingSet().stream()
             .map(ClusterLink.Member::name)
             .filter(name -> !agreed.contains(name))
             .toList();

@@ -170,7 +170,7 @@ final class FileSetBlobFetcher {
      * Requests the next chunk if the current one is used up, and returns whether more data is
      * available.
      */
-    private boolean fill() throws IOException {
+    private boolean fetchNextChunkIfNeeded() throws IOException {
       while (at == chunk.length && !last) {
         chunk = sendRequest(member, FileSetPeerRequest.chunkRequest(set, manifest, hash, offset));
         at = 0;
@@ -183,7 +183,7 @@ final class FileSetBlobFetcher {
 
     @Override
     public int read() throws IOException {
-      return fill() ? chunk[at++] & 0xFF : -1;
+      return fetchNextChunkIfNeeded() ? chunk[at++] & 0xFF : -1;
     }
 
     @Override
@@ -191,7 +191,7 @@ final class FileSetBlobFetcher {
       if (maxBytes == 0) {
         return 0;
       }
-      if (!fill()) {
+      if (!fetchNextChunkIfNeeded()) {
         return -1;
       }
       int length = Math.min(maxBytes, chunk.length - at);

@@ -105,7 +105,7 @@ final class FileSetContentStore {
    */
   <E extends Exception> Hash storeAndPin(String set, String use, StoreOperation<Manifest, E> tree)
       throws IOException, E {
-    return this.<Hash, E>withoutGarbageCollection(
+    return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
           Manifest manifest = tree.run();
           byte[] bytes = ManifestCodec.encode(manifest);
@@ -133,7 +133,7 @@ final class FileSetContentStore {
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
-  <T, E extends Exception> T withoutGarbageCollection(StoreOperation<T, E> operation)
+  <T, E extends Exception> T runWithGarbageCollectionSuspended(StoreOperation<T, E> operation)
       throws IOException, E {
     gcLock.readLock().lock();
     try {

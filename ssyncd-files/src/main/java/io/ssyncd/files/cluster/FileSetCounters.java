@@ -20,11 +20,11 @@ final class FileSetCounters {
       counts.put(name, 0L);
     }
     for (RefusedException.Reason reason : RefusedException.Reason.values()) {
-      counts.put(name(reason), 0L);
+      counts.put(refusalCounterName(reason), 0L);
     }
   }
 
-  private static String name(RefusedException.Reason reason) {
+  private static String refusalCounterName(RefusedException.Reason reason) {
     return "refused_" + reason.name().toLowerCase(Locale.ROOT);
   }
 
@@ -33,7 +33,7 @@ final class FileSetCounters {
   }
 
   void countRefusal(RefusedException.Reason reason) {
-    add(name(reason), 1);
+    add(refusalCounterName(reason), 1);
   }
 
   synchronized SortedMap<String, Long> snapshot() {

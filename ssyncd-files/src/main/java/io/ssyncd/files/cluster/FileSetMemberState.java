@@ -70,7 +70,7 @@ record FileSetMemberState(
         && !problem.startsWith(WITHHELD_PREFIX);
   }
 
-  private FileSetMemberState withConflictsAndWithheld(
+  private FileSetMemberState withConflictCopiesAndUnreplicatedFiles(
       ConflictCopyReport report, String withheldFiles) {
     return new FileSetMemberState(
         liveVersion,
@@ -115,7 +115,8 @@ record FileSetMemberState(
     if (in.available() > 0) {
       for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
         each.setValue(
-            each.getValue().withConflictsAndWithheld(ConflictCopyReport.read(in), in.readUTF()));
+            each.getValue()
+                .withConflictCopiesAndUnreplicatedFiles(ConflictCopyReport.read(in), in.readUTF()));
       }
     }
     return sets;

@@ -85,7 +85,8 @@ abstract class FileSetOperatorCommands implements FileSets {
       return FileSetStatus.MemberCopyStatus.unreported(member.name(), member.reachable());
     }
     boolean holds = reported.matchesVersion() && reported.liveVersion() == current;
-    boolean equal = holds && reported.reloaded().matches(current, FileSetStepProgress.State.READY);
+    boolean equal =
+        holds && reported.reloaded().hasVersionAndState(current, FileSetStepProgress.State.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
@@ -142,7 +143,8 @@ abstract class FileSetOperatorCommands implements FileSets {
     return from.isPresent()
         ? done
         : done.thenCompose(
-            version -> failIfIncomplete(version, worker.tree().omittedPaths(), dryRun));
+            version ->
+                failIfIncomplete(version, worker.tree().pathsOmittedFromLastPublish(), dryRun));
   }
 
   /**
@@ -236,7 +238,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   public CompletableFuture<Manifest> manifest(String set, String of) {
     FileSetWorker worker = requireSet(set);
     if (of.isEmpty()) {
-      return callOnSetThread(worker, () -> worker.tree().read());
+      return callOnSetThread(worker, () -> worker.tree().readCurrentManifest());
     }
     Optional<ClusterLink.Member> member =
         FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()).stream()

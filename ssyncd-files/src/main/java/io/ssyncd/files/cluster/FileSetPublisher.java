@@ -100,7 +100,7 @@ final class FileSetPublisher {
     publish(
         tree::prepareLastScanForPublishing,
         ProposalSource.LIVE_DIRECTORY,
-        Options.install(""),
+        Options.withoutDryRun(""),
         done);
   }
 
@@ -128,7 +128,9 @@ final class FileSetPublisher {
           && !options.dryRun()
           && currentManifest.digest().equals(contents.load(manifest).digest())
           && (source == ProposalSource.LIVE_DIRECTORY
-              || currentManifest.digest().equals(ManifestCodec.digestIgnoringTimes(tree.read())))) {
+              || currentManifest
+                  .digest()
+                  .equals(ManifestCodec.digestIgnoringTimes(tree.readCurrentManifest())))) {
         done.complete(current);
       } else {
         ownVersions.recordProposal(history.newestNumber(), manifest, source);
@@ -154,7 +156,7 @@ final class FileSetPublisher {
         return;
       }
       FileSetVersion restoredVersion =
-          number == 0 ? previousProvenVersion(history) : history.find(number);
+          number == 0 ? previousSuccessfulVersion(history) : history.find(number);
       if (restoredVersion == null) {
         throw new IllegalArgumentException(
             number == 0
@@ -167,7 +169,7 @@ final class FileSetPublisher {
       // first request those files from this member.
       context
           .contents()
-          .withoutGarbageCollection(
+          .runWithGarbageCollectionSuspended(
               () -> {
                 FileSetContentStore.LoadedManifest named =
                     context
@@ -189,7 +191,7 @@ final class FileSetPublisher {
       propose(
           history,
           restoredVersion.manifest(),
-          Options.install("restored from version " + restoredVersion.number()),
+          Options.withoutDryRun("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (RefusedException e) {
@@ -204,7 +206,7 @@ final class FileSetPublisher {
     done.completeExceptionally(why);
   }
 
-  private static @Nullable FileSetVersion previousProvenVersion(FileSetVersionHistory history) {
+  private static @Nullable FileSetVersion previousSuccessfulVersion(FileSetVersionHistory history) {
     FileSetVersion before = null;
     for (FileSetVersion each : history.all()) {
       if (each.state() == State.PROVEN && each.number() < history.currentNumber()) {
@@ -334,11 +336,12 @@ final class FileSetPublisher {
   /**
    * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
-  void completeRequests() {
+  void completeFinishedAndResumeDeferredRequests() {
     FileSetVersionHistory history = context.table().historyOf(name);
     Map.copyOf(awaited)
         .forEach(
-            (done, pending) -> completeRequests(history.find(pending.number()), pending, done));
+            (done, pending) ->
+                completeRequestIfRolloutEnded(history.find(pending.number()), pending, done));
     if (history.inProgress() == null && history.currentNumber() == tree.liveVersion()) {
       List<DeferredRequest> ready = List.copyOf(deferred);
       deferred.clear();
@@ -371,7 +374,7 @@ final class FileSetPublisher {
     }
   }
 
-  private void completeRequests(
+  private void completeRequestIfRolloutEnded(
       @Nullable FileSetVersion version,
       AwaitedVersion pending,
       CompletableFuture<FileSetVersion> done) {
@@ -405,7 +408,7 @@ final class FileSetPublisher {
    * @param dryRun whether the members only check the version and never install it
    */
   private record Options(String note, boolean dryRun) {
-    static Options install(String note) {
+    static Options withoutDryRun(String note) {
       return new Options(note, /* dryRun= */ false);
     }
   }

@@ -101,7 +101,7 @@ final class FileSetReadiness {
           : Readiness.notReady(
               "version " + current + " cannot be applied; see ssyncdctl files status");
     }
-    if (state.reloaded().matches(current, FileSetStepProgress.State.REFUSED)) {
+    if (state.reloaded().hasVersionAndState(current, FileSetStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + current);
     }
     if (worker.localEditPublisher().refusalReason() == RefusedException.Reason.SHRUNK) {

@@ -76,10 +76,11 @@ final class FileSetRolloutPlanner {
     for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
       FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.prepared();
-      if (progress.matches(staged.number(), FileSetStepProgress.State.REFUSED)) {
-        return transition(staged, State.DROPPED, member.name() + ": " + progress.reason());
+      if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.REFUSED)) {
+        return createStateChangeEntry(
+            staged, State.DROPPED, member.name() + ": " + progress.reason());
       }
-      if (progress.matches(staged.number(), FileSetStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(staged.number(), FileSetStepProgress.State.READY)) {
         ready++;
       } else {
         if (progress.version() == staged.number()
@@ -92,10 +93,10 @@ final class FileSetRolloutPlanner {
       }
     }
     if (waiting.isEmpty() && ready > 0) {
-      return transition(staged, dryRun ? State.DROPPED : State.LIVE, "");
+      return createStateChangeEntry(staged, dryRun ? State.DROPPED : State.LIVE, "");
     }
     return hasElapsed(sinceNanos, nanos, timings.prepareTimeout())
-        ? transition(
+        ? createStateChangeEntry(
             staged,
             State.DROPPED,
             "the version was not fetched and checked within "
@@ -121,8 +122,8 @@ final class FileSetRolloutPlanner {
     for (ClusterLink.Member member : reloadOrder) {
       FileSetMemberState state = states.apply(member, set);
       FileSetStepProgress progress = state == null ? FileSetStepProgress.NONE : state.reloaded();
-      if (progress.matches(live.number(), FileSetStepProgress.State.REFUSED)) {
-        return transition(live, State.BACK, member.name() + ": " + progress.reason());
+      if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)) {
+        return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
         // The member whose turn it is has not installed the new version yet, for example because it
@@ -130,19 +131,21 @@ final class FileSetRolloutPlanner {
         // version. Skip the member if it refused the version or the timeout has expired; otherwise
         // keep waiting.
         if (state != null
-                && state.prepared().matches(live.number(), FileSetStepProgress.State.REFUSED)
+                && state
+                    .prepared()
+                    .hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)
             || hasElapsed(sinceNanos, nanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.matches(live.number(), FileSetStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(live.number(), FileSetStepProgress.State.READY)) {
         done++;
         continue;
       }
       Long since = reloadsSince.putIfAbsent(member.name(), nanos);
       if (since != null && hasElapsed(since, nanos, timings.reloadTimeout())) {
-        return transition(
+        return createStateChangeEntry(
             live,
             State.BACK,
             member.name()
@@ -153,10 +156,10 @@ final class FileSetRolloutPlanner {
       reload.accept(member, live.number());
       return null;
     }
-    return done > 0 ? transition(live, State.PROVEN, "") : null;
+    return done > 0 ? createStateChangeEntry(live, State.PROVEN, "") : null;
   }
 
-  private FileSetLogEntry transition(FileSetVersion version, State to, String why) {
+  private FileSetLogEntry createStateChangeEntry(FileSetVersion version, State to, String why) {
     return new FileSetLogEntry.ChangeState(set, version.number(), to, why);
   }
 

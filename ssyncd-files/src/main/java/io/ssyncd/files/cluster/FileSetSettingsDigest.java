@@ -43,7 +43,7 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                patterns(set),
+                selectionPatternsToHash(set),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
@@ -56,7 +56,7 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
    * {@code only}, the patterns stay in their configured order, so that the hash equals that of
    * release 1.0.0. Otherwise they are sorted, because their order has no effect.
    */
-  private static List<?> patterns(FileSet set) {
+  private static List<?> selectionPatternsToHash(FileSet set) {
     return set.only().isEmpty()
         ? set.exclude()
         : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));

@@ -55,7 +55,7 @@ final class FileSetStateFile {
   }
 
   void saveReloadedVersion(long version) throws IOException {
-    Properties next = copy();
+    Properties next = copyProperties();
     next.setProperty(RELOADED, Long.toString(version));
     write(next);
   }
@@ -64,13 +64,13 @@ final class FileSetStateFile {
    * Returns the last version that contains this member's edits and whose rollout is not yet known
    * to have succeeded, or 0 if there is none.
    */
-  long unprovenVersion() {
+  long unconfirmedVersionWithLocalEdits() {
     return readLong(UNPROVEN);
   }
 
-  void saveUnprovenVersion(long version) throws IOException {
-    if (version != unprovenVersion()) {
-      Properties next = copy();
+  void saveUnconfirmedVersionWithLocalEdits(long version) throws IOException {
+    if (version != unconfirmedVersionWithLocalEdits()) {
+      Properties next = copyProperties();
       next.setProperty(UNPROVEN, Long.toString(version));
       write(next);
     }
@@ -91,7 +91,7 @@ final class FileSetStateFile {
    * hashes of all other versions are discarded.
    */
   void recordSwitch(long from, long to, Hash manifest) throws IOException {
-    Properties next = copy();
+    Properties next = copyProperties();
     next.keySet()
         .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
     next.setProperty(MANIFEST + to, manifest.toString());
@@ -119,7 +119,7 @@ final class FileSetStateFile {
 
   void saveProposals(List<OwnVersionTracker.Proposal> all) throws IOException {
     if (!all.equals(proposals())) {
-      Properties next = copy();
+      Properties next = copyProperties();
       next.setProperty(
           PROPOSALS,
           all.stream()
@@ -144,7 +144,7 @@ final class FileSetStateFile {
   }
 
   void saveMembersWithSameSelection(int selection, Set<String> members) throws IOException {
-    Properties next = copy();
+    Properties next = copyProperties();
     next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
     members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(selection)));
     write(next);
@@ -163,7 +163,7 @@ final class FileSetStateFile {
     }
   }
 
-  private Properties copy() {
+  private Properties copyProperties() {
     Properties copy = new Properties();
     copy.putAll(properties);
     return copy;

@@ -25,19 +25,19 @@ record FileSetStepProgress(long version, State state, int done, String reason) {
     REFUSED
   }
 
-  static FileSetStepProgress working(long version, int done, String reason) {
+  static FileSetStepProgress ofWorkInProgress(long version, int done, String reason) {
     return new FileSetStepProgress(version, State.WORKING, done, reason);
   }
 
-  static FileSetStepProgress ready(long version) {
+  static FileSetStepProgress ofCompletedStep(long version) {
     return new FileSetStepProgress(version, State.READY, 0, "");
   }
 
-  static FileSetStepProgress refused(long version, String reason) {
+  static FileSetStepProgress ofRefusedStep(long version, String reason) {
     return new FileSetStepProgress(version, State.REFUSED, 0, reason);
   }
 
-  boolean matches(long expectedVersion, State in) {
+  boolean hasVersionAndState(long expectedVersion, State in) {
     return version == expectedVersion && state == in;
   }
 

@@ -109,25 +109,26 @@ final class FileSetVersionInstaller {
    * retry delay has passed.
    */
   void runNextInstallStep() {
-    installer.ensureLiveManifest();
+    installer.repairRollbackCopyIfManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
       return;
     }
     try {
-      if (wanted != null && needsWork(wanted)) {
+      if (wanted != null && needsStagingInstallOrReload(wanted)) {
         context.awaitReadBarrier();
         if (!wanted.equals(targetVersion())) {
           return;
         }
         install(wanted);
       }
-      installer.discardStagedUnless(number);
+      installer.discardStagedVersionsExcept(number);
       ownVersions.processFinishedProposals();
-      FileSetVersion own = context.table().historyOf(name).find(stateFile.unprovenVersion());
+      FileSetVersion own =
+          context.table().historyOf(name).find(stateFile.unconfirmedVersionWithLocalEdits());
       if (own != null && own.state() == State.PROVEN) {
-        stateFile.saveUnprovenVersion(0);
+        stateFile.saveUnconfirmedVersionWithLocalEdits(0);
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
@@ -178,9 +179,9 @@ final class FileSetVersionInstaller {
     lagReason = text;
   }
 
-  private boolean needsWork(FileSetVersion wanted) {
+  private boolean needsStagingInstallOrReload(FileSetVersion wanted) {
     return wanted.state() == State.STAGED
-        ? !prepareProgress().matches(wanted.number(), FileSetStepProgress.State.READY)
+        ? !prepareProgress().hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
         : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
   }
 
@@ -190,7 +191,7 @@ final class FileSetVersionInstaller {
       if (wanted.state() == State.STAGED) {
         return;
       }
-      installer.switchOrRefuse(wanted);
+      installer.installOrReportFailure(wanted);
     }
     if (reloadState.isReloadDue(wanted)) {
       reloader.reload(wanted);
@@ -225,7 +226,7 @@ final class FileSetVersionInstaller {
     Collections.reverse(all);
     for (FileSetVersion each : all) {
       if (each.state() == State.PROVEN && contents.isComplete(each.manifest())) {
-        installer.discardStagedUnless(0);
+        installer.discardStagedVersionsExcept(0);
         installer.prepare(each);
         proposals.withdrawLiveProposals();
         installer.switchTo(each, Cause.LAST_KNOWN);

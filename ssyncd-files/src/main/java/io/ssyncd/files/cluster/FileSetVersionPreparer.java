@@ -79,10 +79,10 @@ final class FileSetVersionPreparer {
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, RefusedException {
     long number = version.number();
-    if (progress.matches(number, FileSetStepProgress.State.READY)) {
+    if (progress.hasVersionAndState(number, FileSetStepProgress.State.READY)) {
       return;
     }
-    discardUnless(number);
+    discardStagedVersionOtherThan(number);
     reportProgress(number, 0);
     try {
       if (version.state() == State.STAGED
@@ -94,17 +94,20 @@ final class FileSetVersionPreparer {
       }
       stage(
           number,
-          context.contents().withoutGarbageCollection(() -> fetch(version, saveRollbackContents)));
+          context
+              .contents()
+              .runWithGarbageCollectionSuspended(() -> fetch(version, saveRollbackContents)));
       acceptedVersion = number;
-      progress = FileSetStepProgress.ready(number);
+      progress = FileSetStepProgress.ofCompletedStep(number);
     } catch (RefusedException e) {
-      progress = FileSetStepProgress.refused(number, FileSetContext.errorMessage(e));
+      progress = FileSetStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e));
       throw e;
     } catch (IOException e) {
       // Report the version as still in progress rather than refused. The caller retries, because a
       // member that has the file contents may become reachable before the rollout times out.
       progress =
-          FileSetStepProgress.working(number, progress.done(), FileSetContext.errorMessage(e));
+          FileSetStepProgress.ofWorkInProgress(
+              number, progress.done(), FileSetContext.errorMessage(e));
       throw e;
     }
   }
@@ -131,7 +134,7 @@ final class FileSetVersionPreparer {
   private void reportProgress(long version, int done) {
     // Keep the previous attempt's error, so that it can be reported if this attempt times out.
     progress =
-        FileSetStepProgress.working(
+        FileSetStepProgress.ofWorkInProgress(
             version, done, progress.version() == version ? progress.reason() : "");
     // Limit how often the progress is published, because each report reads the disk and the leader
     // polls only once per tick interval.
@@ -153,7 +156,7 @@ final class FileSetVersionPreparer {
         writeFailures = 0;
         String why = "the new files cannot be written: " + FileSetContext.errorMessage(e);
         if (acceptedVersion == number) {
-          onAcceptedVersionFailed.accept(FileSetStepProgress.refused(number, why));
+          onAcceptedVersionFailed.accept(FileSetStepProgress.ofRefusedStep(number, why));
         }
         throw new RefusedException(RefusedException.Reason.BOUND, why);
       }
@@ -162,11 +165,11 @@ final class FileSetVersionPreparer {
   }
 
   /** Deletes the staged version unless its number is {@code wanted}. */
-  void discardUnless(long wanted) throws IOException {
+  void discardStagedVersionOtherThan(long wanted) throws IOException {
     long last = progress.version();
     if (last != 0 && last != wanted) {
       if (last != tree.liveVersion()) {
-        tree.unstage(last);
+        tree.discardStagedVersion(last);
       }
       progress = FileSetStepProgress.NONE;
     }

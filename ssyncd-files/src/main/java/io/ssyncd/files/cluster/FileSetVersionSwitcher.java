@@ -64,7 +64,7 @@ final class FileSetVersionSwitcher {
       if (Thread.currentThread().isInterrupted()) {
         throw new InterruptedIOException("the daemon is stopping");
       }
-      switchNow(next, cause);
+      switchVersionUnderLock(next, cause);
     } finally {
       switchLock.unlock();
     }
@@ -83,7 +83,7 @@ final class FileSetVersionSwitcher {
     }
   }
 
-  private void switchNow(FileSetVersion next, Cause cause) throws IOException {
+  private void switchVersionUnderLock(FileSetVersion next, Cause cause) throws IOException {
     if (tree.liveVersion() == 0) {
       // No version is installed, so the service may have started with an empty directory. Resetting
       // the last reloaded version to 0 forces a service reload.
@@ -114,16 +114,16 @@ final class FileSetVersionSwitcher {
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
         hasEditsFromIncompleteRollout(versions, base)
-            || rewroteRolledBackFile(versions.find(base), manifest);
+            || hasUserRewrittenFileOfRolledBackVersion(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && hasDuplicateEdit(base, manifest, DuplicateEdits::wasMadeBeforeInstall);
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::hasDuplicateEditBeforeInstall);
     if (duplicate && !preserveBase) {
       // The new version contains a change that a user also made locally. Record that on disk before
       // changing any file, so that a rollback still saves the local edit after a crash during the
       // installation.
-      stateFile.saveUnprovenVersion(next.number());
+      stateFile.saveUnconfirmedVersionWithLocalEdits(next.number());
     }
     stateFile.recordSwitch(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
@@ -140,9 +140,10 @@ final class FileSetVersionSwitcher {
       }
     }
     if (next.number() != base) {
-      importedVersion = proposals.isImported(versions, next) ? next.number() : 0;
+      importedVersion =
+          proposals.isProposedFromOtherDirectoryOrOldVersion(versions, next) ? next.number() : 0;
     }
-    stateFile.saveUnprovenVersion(
+    stateFile.saveUnconfirmedVersionWithLocalEdits(
         duplicate || isOwnEditWithIncompleteRollout(next) ? next.number() : 0);
     proposals.clear();
     contents.pin(name, "held", next.manifest());
@@ -166,7 +167,7 @@ final class FileSetVersionSwitcher {
   private boolean hasEditsFromIncompleteRollout(FileSetVersionHistory versions, long base) {
     FileSetVersion installed = versions.find(base);
     if (installed == null
-        ? base != 0 && stateFile.unprovenVersion() == base
+        ? base != 0 && stateFile.unconfirmedVersionWithLocalEdits() == base
         : isOwnEditWithIncompleteRollout(installed)) {
       return true;
     }
@@ -183,15 +184,15 @@ final class FileSetVersionSwitcher {
 
   private boolean isOwnEditWithIncompleteRollout(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (stateFile.unprovenVersion() == version.number()
+        && (stateFile.unconfirmedVersionWithLocalEdits() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean rewroteRolledBackFile(@Nullable FileSetVersion installed, Manifest next)
-      throws IOException {
+  private boolean hasUserRewrittenFileOfRolledBackVersion(
+      @Nullable FileSetVersion installed, Manifest next) throws IOException {
     return installed != null
         && installed.state() == State.BACK
-        && hasDuplicateEdit(installed.number(), next, DuplicateEdits::wasMadeAfterInstall);
+        && hasDuplicateEdit(installed.number(), next, DuplicateEdits::hasDuplicateEditAfterInstall);
   }
 
   /**
@@ -208,7 +209,7 @@ final class FileSetVersionSwitcher {
     try {
       return detector.hasDuplicate(
           context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
-          tree.read(),
+          tree.readCurrentManifest(),
           next);
     } catch (InterruptedIOException e) {
       throw e;

@@ -61,13 +61,13 @@ final class FileSetWarnings {
                   + state.withheld().replaceAll("\\p{Cc}", "?");
           all.add(
               WarningField.MEMBER.addTo(
-                  warning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
+                  createWarning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
         }
       }
     }
     if (!started) {
       all.add(
-          warning(
+          createWarning(
               WarningCatalogue.FILES_NOT_STARTED,
               set,
               "no version has been published yet, so no files are replicated"));
@@ -84,25 +84,27 @@ final class FileSetWarnings {
               + " older edits were also overwritten. Their conflict copies are in .ssyncd/aside");
     }
     return lines.stream()
-        .map(line -> warning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
+        .map(
+            line ->
+                createWarning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
         .map(warning -> WarningField.MEMBER.addTo(warning, member))
         .toList();
   }
 
   private void addWarning(WarningCatalogue entry, String text) {
-    all.add(warning(entry, text));
+    all.add(createWarning(entry, text));
   }
 
   private void addLagWarning(ClusterLink.Member member, String text) {
-    Warning warning = warning(WarningCatalogue.FILES_BEHIND, member.name() + text);
+    Warning warning = createWarning(WarningCatalogue.FILES_BEHIND, member.name() + text);
     all.add(WarningField.MEMBER.addTo(warning, member.name()));
   }
 
-  private Warning warning(WarningCatalogue entry, String text) {
-    return warning(entry, set.name(), text);
+  private Warning createWarning(WarningCatalogue entry, String text) {
+    return createWarning(entry, set.name(), text);
   }
 
-  private static Warning warning(WarningCatalogue entry, String set, String text) {
+  private static Warning createWarning(WarningCatalogue entry, String set, String text) {
     return entry.with(
         "file set " + set + ": " + text,
         WarningField.SUBJECT.withValue(WarningSubjects.ofFileSet(set)));
@@ -134,7 +136,9 @@ final class FileSetWarnings {
       }
       if (current != null && state.liveVersion() == current.number()) {
         copies.add(member.name());
-        if (state.reloaded().matches(current.number(), FileSetStepProgress.State.REFUSED)) {
+        if (state
+            .reloaded()
+            .hasVersionAndState(current.number(), FileSetStepProgress.State.REFUSED)) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "
@@ -201,7 +205,7 @@ final class FileSetWarnings {
           WarningCatalogue.FILES_WITHHELD,
           "some files on this member are not replicated: " + WithheldPath.describe(withheld));
     }
-    String unpublished = worker.localEditPublisher().problem();
+    String unpublished = worker.localEditPublisher().describeUnpublishedEdits();
     if (!worker.scanError().isEmpty()) {
       addWarning(
           worker.isDirectoryMissing()

@@ -255,14 +255,14 @@ final class FileSetWorker implements AutoCloseable {
     }
   }
 
-  private boolean isReplaced() {
+  private boolean isReadyToStopForRestart() {
     return replacement != null && publishing.isIdle() && tasks.isEmpty();
   }
 
   private void runLoop() {
     long pauseMs = 0;
     execute(this::restoreStateAtStartup);
-    while (!stopRequested && !isReplaced()) {
+    while (!stopRequested && !isReadyToStopForRestart()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
         if (task != null) {
@@ -284,7 +284,7 @@ final class FileSetWorker implements AutoCloseable {
             && tree.isSettled()) {
           edits.publishOrWarn(matchesLiveVersion, digest);
         }
-        publishing.completeRequests();
+        publishing.completeFinishedAndResumeDeferredRequests();
         updateState();
         selectionGuard.recordMatchingMembers();
         Duration maxPause =
@@ -420,7 +420,7 @@ final class FileSetWorker implements AutoCloseable {
   private FileSetMemberState buildState() {
     String text = installer.lagReason().isEmpty() ? lastScanError : installer.lagReason();
     List<WithheldPath> withheld = tree.withheldPaths();
-    if (text.isEmpty() && edits.problem().isEmpty() && !withheld.isEmpty()) {
+    if (text.isEmpty() && edits.describeUnpublishedEdits().isEmpty() && !withheld.isEmpty()) {
       text = FileSetMemberState.WITHHELD_PREFIX + WithheldPath.describe(withheld);
     }
     return new FileSetMemberState(
@@ -432,7 +432,7 @@ final class FileSetWorker implements AutoCloseable {
         installer.prepareProgress(),
         installer.reloadProgress(),
         settingsDigest,
-        FileSetLogEntry.truncate(text.isEmpty() ? edits.problem() : text),
+        FileSetLogEntry.truncate(text.isEmpty() ? edits.describeUnpublishedEdits() : text),
         copies.report(),
         FileSetLogEntry.truncate(WithheldPath.describe(withheld)));
   }

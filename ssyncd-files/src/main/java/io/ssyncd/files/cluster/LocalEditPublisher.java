@@ -42,7 +42,7 @@ final class LocalEditPublisher {
    * Returns a description of the unpublished edits and why they are unpublished, or an empty string
    * if there are none.
    */
-  String problem() {
+  String describeUnpublishedEdits() {
     return problem;
   }
 

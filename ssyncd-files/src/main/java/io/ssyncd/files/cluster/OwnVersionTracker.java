@@ -66,7 +66,7 @@ final class OwnVersionTracker {
    */
   @Nullable FileSetVersion ownVersionBasedOn(FileSetVersionHistory versions, long base) {
     for (Proposal each : stateFile.proposals()) {
-      FileSetVersion version = versionOf(versions, each);
+      FileSetVersion version = findVersionCreatedByProposal(versions, each);
       if (each.installedVersion() == base
           && version != null
           && (version.state() == State.LIVE || version.state() == State.PROVEN)) {
@@ -84,7 +84,10 @@ final class OwnVersionTracker {
     return base != 0
         && versions.find(base) == null
         && stateFile.proposals().stream()
-            .anyMatch(each -> each.installedVersion() == base && versionOf(versions, each) == null);
+            .anyMatch(
+                each ->
+                    each.installedVersion() == base
+                        && findVersionCreatedByProposal(versions, each) == null);
   }
 
   /**
@@ -95,20 +98,20 @@ final class OwnVersionTracker {
     FileSetVersionHistory versions = context.table().historyOf(name);
     List<Proposal> pending = new ArrayList<>();
     for (Proposal each : stateFile.proposals()) {
-      if (!processFinishedProposals(versions, each)) {
+      if (!processProposalIfFinished(versions, each)) {
         pending.add(each);
       }
     }
     stateFile.saveProposals(pending);
   }
 
-  private boolean processFinishedProposals(FileSetVersionHistory versions, Proposal proposal)
+  private boolean processProposalIfFinished(FileSetVersionHistory versions, Proposal proposal)
       throws IOException {
     long live = tree.liveVersion();
     if (live == 0 || versions.firstAfter(proposal.after()) == null) {
       return false;
     }
-    FileSetVersion version = versionOf(versions, proposal);
+    FileSetVersion version = findVersionCreatedByProposal(versions, proposal);
     if (version == null) {
       return live != proposal.installedVersion() || versions.find(live) != null;
     }
@@ -140,7 +143,8 @@ final class OwnVersionTracker {
             .manifest();
   }
 
-  private @Nullable FileSetVersion versionOf(FileSetVersionHistory versions, Proposal proposal) {
+  private @Nullable FileSetVersion findVersionCreatedByProposal(
+      FileSetVersionHistory versions, Proposal proposal) {
     FileSetVersion next = versions.firstAfter(proposal.after());
     return next != null
             && next.author().equals(context.self())

@@ -57,30 +57,33 @@ final class RecentVersionProposals {
 
   /** Returns whether a version resulted from a cancelled proposal. */
   boolean isWithdrawn(FileSetVersionHistory versions, FileSetVersion version) {
-    return withdrawn.stream().anyMatch(each -> resultedFrom(versions, version, each));
+    return withdrawn.stream().anyMatch(each -> wasCreatedByProposal(versions, version, each));
   }
 
   /** Returns whether this member proposed the version from its live directory. */
   boolean isMadeFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
-    return resultedFrom(versions, version, ProposalSource.LIVE_DIRECTORY);
+    return wasCreatedByProposal(versions, version, ProposalSource.LIVE_DIRECTORY);
   }
 
   /**
    * Returns whether this member proposed the version from another directory, or by restoring an
    * older version.
    */
-  boolean isImported(FileSetVersionHistory versions, FileSetVersion version) {
-    return resultedFrom(versions, version, ProposalSource.IMPORTED);
+  boolean isProposedFromOtherDirectoryOrOldVersion(
+      FileSetVersionHistory versions, FileSetVersion version) {
+    return wasCreatedByProposal(versions, version, ProposalSource.IMPORTED);
   }
 
-  private boolean resultedFrom(
+  private boolean wasCreatedByProposal(
       FileSetVersionHistory versions, FileSetVersion version, ProposalSource source) {
     return sourceByProposal.entrySet().stream()
         .anyMatch(
-            each -> each.getValue() == source && resultedFrom(versions, version, each.getKey()));
+            each ->
+                each.getValue() == source
+                    && wasCreatedByProposal(versions, version, each.getKey()));
   }
 
-  private boolean resultedFrom(
+  private boolean wasCreatedByProposal(
       FileSetVersionHistory versions, FileSetVersion version, Proposal proposal) {
     return version.author().equals(self)
         && proposal.manifest().equals(version.manifest())

@@ -18,7 +18,7 @@ final class ReloadState {
 
   ReloadState(FileSetStateFile stateFile) {
     this.stateFile = stateFile;
-    this.progress = FileSetStepProgress.ready(stateFile.reloadedVersion());
+    this.progress = FileSetStepProgress.ofCompletedStep(stateFile.reloadedVersion());
   }
 
   /**
@@ -42,7 +42,7 @@ final class ReloadState {
    * according to the state file.
    */
   void reset() {
-    progress = FileSetStepProgress.ready(stateFile.reloadedVersion());
+    progress = FileSetStepProgress.ofCompletedStep(stateFile.reloadedVersion());
   }
 
   /**

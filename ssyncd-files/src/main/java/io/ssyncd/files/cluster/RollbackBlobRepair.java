@@ -70,7 +70,7 @@ final class RollbackBlobRepair {
             "File set {}: rebuilding the rollback copy of the installed version from the files in"
                 + " the directory.",
             name);
-        Hash unused = contents.storeAndPin(name, "held", tree::storeLiveVersion);
+        Hash unused = contents.storeAndPin(name, "held", tree::copyInstalledVersionToBlobStore);
       }
     } catch (IOException | RefusedException e) {
       retryAtNanos = System.nanoTime() + retryDelay.toNanos();

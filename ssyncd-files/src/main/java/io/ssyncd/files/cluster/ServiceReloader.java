@@ -59,19 +59,21 @@ final class ServiceReloader {
   /** Reloads the service and records the outcome. The version must already be live. */
   void reload(FileSetVersion current) throws IOException, RefusedException {
     long number = current.number();
-    boolean retry = reloadState.progress().matches(number, FileSetStepProgress.State.REFUSED);
-    reloadState.setProgress(FileSetStepProgress.working(number, 0, ""));
+    boolean retry =
+        reloadState.progress().hasVersionAndState(number, FileSetStepProgress.State.REFUSED);
+    reloadState.setProgress(FileSetStepProgress.ofWorkInProgress(number, 0, ""));
     publishState.run();
     // If the reload fails or is interrupted, the version that the service has loaded is unknown.
     stateFile.saveReloadedVersion(0);
     try {
-      reloadWithEdits(current, retry);
+      reloadKeepingLocalEditsIfPossible(current, retry);
     } catch (RefusedException e) {
-      reloadState.setProgress(FileSetStepProgress.refused(number, FileSetContext.errorMessage(e)));
+      reloadState.setProgress(
+          FileSetStepProgress.ofRefusedStep(number, FileSetContext.errorMessage(e)));
       throw e;
     }
     stateFile.saveReloadedVersion(number);
-    reloadState.setProgress(FileSetStepProgress.ready(number));
+    reloadState.setProgress(FileSetStepProgress.ofCompletedStep(number));
   }
 
   /**
@@ -86,10 +88,10 @@ final class ServiceReloader {
    * @param retry whether this reload failed before; the second case then does not apply, because
    *     the edits may be an operator's repair
    */
-  private void reloadWithEdits(FileSetVersion current, boolean retry)
+  private void reloadKeepingLocalEditsIfPossible(FileSetVersion current, boolean retry)
       throws IOException, RefusedException {
     try {
-      tree.reload();
+      tree.reloadService();
     } catch (EditsRefusedException e) {
       if (blockedVersion != current.number()) {
         blockedVersion = current.number();
@@ -117,7 +119,7 @@ final class ServiceReloader {
 
   private @Nullable Hash digestOrNull() throws IOException {
     try {
-      return ManifestCodec.digestIgnoringTimes(tree.read());
+      return ManifestCodec.digestIgnoringTimes(tree.readCurrentManifest());
     } catch (RefusedException e) {
       // The directory has no digest, because it contains a file that is not allowed in a version.
       return null;
@@ -134,6 +136,6 @@ final class ServiceReloader {
         FileSetContext.errorMessage(failure));
     installer.prepare(current);
     installer.switchTo(current, cause);
-    tree.reload();
+    tree.reloadService();
   }
 }

@@ -73,17 +73,18 @@ final class VersionInstaller {
   }
 
   /** Discards the staged version unless it has the given number. 0 discards any version. */
-  void discardStagedUnless(long version) throws IOException {
-    preparation.discardUnless(version);
+  void discardStagedVersionsExcept(long version) throws IOException {
+    preparation.discardStagedVersionOtherThan(version);
   }
 
   /**
    * Installs a version that this member has staged and checked. Repeated failures are reported to
    * the leader as a failed reload, so that the leader rolls the version back on all members.
    */
-  void switchOrRefuse(FileSetVersion next) throws IOException {
+  void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
-      boolean replaces = proposals.isImported(context.table().historyOf(name), next);
+      boolean replaces =
+          proposals.isProposedFromOtherDirectoryOrOldVersion(context.table().historyOf(name), next);
       switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -94,7 +95,7 @@ final class VersionInstaller {
       preparation.reset();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
         String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
-        reloadState.setProgress(FileSetStepProgress.refused(next.number(), why));
+        reloadState.setProgress(FileSetStepProgress.ofRefusedStep(next.number(), why));
         switchFailures = 0;
       }
       throw e;
@@ -112,7 +113,7 @@ final class VersionInstaller {
    * Rebuilds the stored copy of the installed version, which a rollback needs, if that version's
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
-  void ensureLiveManifest() {
+  void repairRollbackCopyIfManifestMissing() {
     rollbackCopy.repairIfManifestMissing(liveManifest());
   }
 

@@ -190,7 +190,8 @@ final class BlobFileIndex {
    * next call. Its blobs may belong to a manifest that the caller did not know when it built {@code
    * referenced}.
    */
-  synchronized List<Path> retain(Collection<Hash> referenced) throws IOException {
+  synchronized List<Path> retainOnlyAndListFilesToCompact(Collection<Hash> referenced)
+      throws IOException {
     deleteStaleTempFiles();
     loadIndexOnce();
     locations.keySet().retainAll(new HashSet<>(referenced));

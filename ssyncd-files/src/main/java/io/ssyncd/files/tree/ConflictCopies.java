@@ -102,15 +102,15 @@ final class ConflictCopies {
 
   /**
    * Describes the owner and mode of a path on disk, or that it does not exist, in the format of
-   * {@link UndoneChanges#describeState}.
+   * {@link UndoneChanges#describeOwnerAndMode}.
    */
-  static String stateOf(Path file) throws IOException {
+  static String describeOwnerAndMode(Path file) throws IOException {
     if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return UndoneChanges.DELETED;
     }
     PosixFileAttributes attributes =
         Files.readAttributes(file, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-    return UndoneChanges.describeState(
+    return UndoneChanges.describeOwnerAndMode(
         attributes.isSymbolicLink(),
         FileStat.of(file).permissions(),
         attributes.owner().getName(),
@@ -121,12 +121,12 @@ final class ConflictCopies {
    * Returns the paths in {@code version} whose content is already saved in an undismissed conflict
    * copy.
    */
-  Set<String> preservedPaths(Map<String, TreeEntry> version) throws IOException {
+  Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> version) throws IOException {
     Set<String> paths = new HashSet<>();
     for (DisplacedEdit each : records.all()) {
       TreeEntry entry = version.get(each.path());
       Path copy = root.resolve(each.copy());
-      if (entry != null && isCopy(copy) && hasContent(copy, entry)) {
+      if (entry != null && existsInCopiesDirectory(copy) && hasContent(copy, entry)) {
         paths.add(each.path());
       }
     }
@@ -205,18 +205,18 @@ final class ConflictCopies {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.base()
-          && each.undone().equals(UndoneChanges.describeState(entry))) {
+          && each.undone().equals(UndoneChanges.describeOwnerAndMode(entry))) {
         // This version contains a deletion, owner change or mode change that was reported as
         // overwritten. Remove the report only if the file on disk also has the change, because an
         // unpublished edit could revert it again.
-        if (each.undone().equals(stateOf(root.resolve(each.path())))) {
+        if (each.undone().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {
           complete = false;
         }
       }
       Path copy = root.resolve(each.copy());
-      if (entry == null || version < each.base() || !isCopy(copy)) {
+      if (entry == null || version < each.base() || !existsInCopiesDirectory(copy)) {
         continue;
       }
       if (FileStat.of(copy).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(copy)) {
@@ -237,7 +237,7 @@ final class ConflictCopies {
     return complete;
   }
 
-  private boolean isCopy(Path copy) {
+  private boolean existsInCopiesDirectory(Path copy) {
     return copy.normalize().startsWith(copiesDirectory.normalize())
         && Files.exists(copy, LinkOption.NOFOLLOW_LINKS);
   }

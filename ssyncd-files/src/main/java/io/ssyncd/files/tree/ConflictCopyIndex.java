@@ -43,7 +43,7 @@ final class ConflictCopyIndex {
 
   /** Returns the records, the oldest first. */
   List<DisplacedEdit> all() throws IOException {
-    refresh();
+    reloadIfFileChanged();
     return List.copyOf(byCopy.values());
   }
 
@@ -52,19 +52,19 @@ final class ConflictCopyIndex {
    * The record is durable only after {@link #sync}.
    */
   void add(DisplacedEdit record) throws IOException {
-    refresh();
-    dirty |= byCopy.putIfAbsent(key(record), record) == null;
+    reloadIfFileChanged();
+    dirty |= byCopy.putIfAbsent(deduplicationKey(record), record) == null;
   }
 
-  private static String key(DisplacedEdit record) {
+  private static String deduplicationKey(DisplacedEdit record) {
     return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undone();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */
   void remove(Collection<DisplacedEdit> records) throws IOException {
-    refresh();
+    reloadIfFileChanged();
     Map<String, DisplacedEdit> rest = new LinkedHashMap<>(byCopy);
-    records.forEach(record -> rest.remove(key(record)));
+    records.forEach(record -> rest.remove(deduplicationKey(record)));
     if (rest.size() < byCopy.size()) {
       write(rest.values());
       byCopy.keySet().retainAll(rest.keySet());
@@ -73,7 +73,7 @@ final class ConflictCopyIndex {
 
   /** Writes the list if it differs from the file. */
   void sync() throws IOException {
-    refresh();
+    reloadIfFileChanged();
     if (dirty) {
       write(byCopy.values());
     }
@@ -105,7 +105,7 @@ final class ConflictCopyIndex {
    * Loads the file if it has changed since the last read or write, such as after a restart or a
    * late mount.
    */
-  private void refresh() throws IOException {
+  private void reloadIfFileChanged() throws IOException {
     FileStat now;
     try {
       now = FileStat.of(file);
@@ -128,7 +128,7 @@ final class ConflictCopyIndex {
                 in.readLong(),
                 in.readLong(),
                 in.readUTF());
-        byCopy.putIfAbsent(key(record), record);
+        byCopy.putIfAbsent(deduplicationKey(record), record);
       }
     } catch (IOException | IllegalArgumentException e) {
       log.warn(

@@ -227,7 +227,7 @@ public final class DiskBlobStore implements BlobStore {
   @Override
   public void retainOnly(Collection<Hash> referenced) throws IOException {
     IOException failure = null;
-    for (Path each : files.retain(referenced)) {
+    for (Path each : files.retainOnlyAndListFilesToCompact(referenced)) {
       try {
         files.compact(each);
       } catch (IOException e) {

@@ -111,7 +111,7 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public boolean isSettled() {
-    return watch.isSettled();
+    return watch.isReadyToPublish();
   }
 
   @Override
@@ -144,12 +144,13 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public Manifest read() throws IOException, RefusedException {
+  public Manifest readCurrentManifest() throws IOException, RefusedException {
     return capturePublishableTree().manifest();
   }
 
   private PublishableTree capturePublishableTree() throws IOException, RefusedException {
-    return treeBuilder.captureNow(scanDirectory(ScanDepth.CHANGED_FILES), markers.liveMarker());
+    return treeBuilder.buildWithoutQuietPeriod(
+        scanDirectory(ScanDepth.CHANGED_FILES), markers.liveMarker());
   }
 
   @Override
@@ -158,7 +159,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public List<WithheldPath> omittedPaths() {
+  public List<WithheldPath> pathsOmittedFromLastPublish() {
     return omitted;
   }
 
@@ -230,7 +231,7 @@ public final class DiskFileSetTree implements LocalTree {
     }
     List<String> changed = new FileContentCollector(blobs).storeContents(from, next);
     if (!changed.isEmpty()) {
-      throw FileContentCollector.changedWhileRead(changed.get(0));
+      throw FileContentCollector.changedWhileReadingException(changed.get(0));
     }
     runCheckCommand(next);
     return next;
@@ -244,12 +245,12 @@ public final class DiskFileSetTree implements LocalTree {
     lastCheckedManifest = null;
     if (commandRunner.hasCheckCommand()) {
       stage(CANDIDATE_VERSION, next);
-      unstage(CANDIDATE_VERSION);
+      discardStagedVersion(CANDIDATE_VERSION);
     }
   }
 
   @Override
-  public Manifest storeLiveVersion() throws IOException, RefusedException {
+  public Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
     Manifest version = markers.liveMarker().manifest();
     new FileContentCollector(blobs).storeMissingContents(set.path(), version, now);
@@ -276,7 +277,8 @@ public final class DiskFileSetTree implements LocalTree {
     }
     live.checkReplaceable();
     installer.recordLocalEdits(live);
-    if (version > liveVersion() && hasEdits(Manifest.of(live.entries.values()))) {
+    if (version > liveVersion()
+        && differsFromInstalledVersion(Manifest.of(live.entries.values()))) {
       conflictCopies.checkCapacity();
     }
     blobs.checkSpaceForStaging(set.path(), selected);
@@ -298,7 +300,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void unstage(long version) throws IOException {
+  public void discardStagedVersion(long version) throws IOException {
     stagedTree(version).delete();
   }
 
@@ -348,7 +350,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void reload() throws IOException, RefusedException {
+  public void reloadService() throws IOException, RefusedException {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
       checkEdits();
     }
@@ -364,10 +366,10 @@ public final class DiskFileSetTree implements LocalTree {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
-        now.tolerateStickyBits();
-        PublishableTree snapshot = treeBuilder.captureNow(now, markers.liveMarker());
+        now.clearStickyBitError();
+        PublishableTree snapshot = treeBuilder.buildWithoutQuietPeriod(now, markers.liveMarker());
         if (!commandRunner.hasCheckCommand()
-            || !hasEdits(Manifest.of(now.entries.values()))
+            || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
             || (passed != null && !treeBuilder.hasEditsBetween(passed, now))) {
           return;
         }
@@ -397,7 +399,7 @@ public final class DiskFileSetTree implements LocalTree {
     }
   }
 
-  private boolean hasEdits(Manifest now) throws IOException {
+  private boolean differsFromInstalledVersion(Manifest now) throws IOException {
     return !ManifestCodec.digestIgnoringTimes(now)
         .equals(
             ManifestCodec.digestIgnoringTimes(

@@ -91,14 +91,14 @@ final class EditDebouncer {
     lostNanos = nanoClock.getAsLong();
   }
 
-  void startHold() {
+  void startDelayingPublication() {
     if (!holding) {
       holding = true;
       holdStartNanos = nanoClock.getAsLong();
     }
   }
 
-  void endHold() {
+  void stopDelayingPublication() {
     holding = false;
   }
 
@@ -148,7 +148,7 @@ final class EditDebouncer {
    * that keeps changing. This wait does not grow with the configured quiet period ({@code settle}),
    * because the leader rolls back a version whose reload is late.
    */
-  boolean mayProceedWithout(String path) {
+  boolean mayReloadOrWriteWithout(String path) {
     return mayPublishWithout(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }

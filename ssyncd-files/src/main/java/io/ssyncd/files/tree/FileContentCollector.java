@@ -31,8 +31,8 @@ final class FileContentCollector {
    * Renaming files therefore passes the check.
    */
   static void rejectMassDeletion(Manifest before, Manifest next) throws RefusedException {
-    Set<String> oldPaths = filePaths(before);
-    Set<String> newPaths = filePaths(next);
+    Set<String> oldPaths = nonDirectoryPaths(before);
+    Set<String> newPaths = nonDirectoryPaths(next);
     long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
     if (2 * missingCount > oldPaths.size() && newPaths.size() < oldPaths.size()) {
       throw new RefusedException(
@@ -45,7 +45,7 @@ final class FileContentCollector {
     }
   }
 
-  private static Set<String> filePaths(Manifest of) {
+  private static Set<String> nonDirectoryPaths(Manifest of) {
     return of.entries().stream()
         .filter(entry -> entry.type() != Type.DIRECTORY)
         .map(TreeEntry::path)
@@ -76,7 +76,7 @@ final class FileContentCollector {
     return changed;
   }
 
-  static RefusedException changedWhileRead(String path) {
+  static RefusedException changedWhileReadingException(String path) {
     return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
   }
 

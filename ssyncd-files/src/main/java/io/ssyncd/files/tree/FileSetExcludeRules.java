@@ -59,16 +59,17 @@ final class FileSetExcludeRules {
    * because it only marks a directory, as in rsync.
    */
   private static boolean isPathPattern(String pattern) {
-    return stripMatch(pattern, "/+$").contains("/");
+    return removeFirstRegexMatch(pattern, "/+$").contains("/");
   }
 
   private static Pattern compile(String pattern) {
-    String quoted = Pattern.quote(stripMatch(stripMatch(pattern, "/+$"), "^/+"));
+    String quoted =
+        Pattern.quote(removeFirstRegexMatch(removeFirstRegexMatch(pattern, "/+$"), "^/+"));
     return Pattern.compile(
         quoted.replace("*", "\\E[^/]*\\Q").replace("?", "\\E[^/]\\Q"), Pattern.DOTALL);
   }
 
-  private static String stripMatch(String pattern, String without) {
+  private static String removeFirstRegexMatch(String pattern, String without) {
     return pattern.replaceFirst(without, "");
   }
 
@@ -79,18 +80,18 @@ final class FileSetExcludeRules {
   }
 
   /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
-  boolean isVimProbe(String path) {
+  boolean isExcludedOnlyAsVimTestFile(String path) {
     return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
         && !isExcludedByConfig(path, VIM_PROBE_NAME);
   }
 
   private boolean isExcludedByConfig(String path, String name) {
-    return !isSelected(path)
+    return !matchesOnlySetting(path)
         || names.stream().anyMatch(each -> each.matcher(name).matches())
         || paths.stream().anyMatch(each -> each.matcher(path).matches());
   }
 
-  private boolean isSelected(String path) {
+  private boolean matchesOnlySetting(String path) {
     if (only.isEmpty()) {
       return true;
     }
@@ -106,7 +107,8 @@ final class FileSetExcludeRules {
   Manifest selectedEntries(Manifest version) {
     return only.isEmpty()
         ? version
-        : new Manifest(version.entries().stream().filter(each -> isSelected(each.path())).toList());
+        : new Manifest(
+            version.entries().stream().filter(each -> matchesOnlySetting(each.path())).toList());
   }
 
   static boolean isTemporary(String name) {

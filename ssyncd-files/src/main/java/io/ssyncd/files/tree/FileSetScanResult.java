@@ -114,7 +114,7 @@ final class FileSetScanResult {
    * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
    * the first reason is kept.
    */
-  void markStickyBit(RefusedException error) {
+  void markUnpublishableDueToStickyBit(RefusedException error) {
     if (stickyBitError == null) {
       stickyBitError = error;
     }
@@ -125,7 +125,7 @@ final class FileSetScanResult {
    * only passed to the check command and not published. The sticky bit does not affect that
    * command, and discarding the local edits would not remove the bit.
    */
-  void tolerateStickyBits() {
+  void clearStickyBitError() {
     stickyBitError = null;
   }
 

@@ -123,7 +123,7 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && found.ignored.add(path);
-        if (excludes.isVimProbe(path) && hasContent(file)) {
+        if (excludes.isExcludedOnlyAsVimTestFile(path) && hasContent(file)) {
           // The file is named 4913, like vim's temporary test file, but it has content and so
           // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
           // that name.
@@ -244,7 +244,7 @@ final class FileSetScanner {
       return;
     }
     if (stat.needsStickyBit()) {
-      found.markStickyBit(
+      found.markUnpublishableDueToStickyBit(
           unsafePathError(
               path,
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"

@@ -97,10 +97,10 @@ final class FileSetVersionMarkers {
 
   /** Rewrites the marker file of the installed version from memory. */
   void restoreLiveMarker() throws IOException {
-    write(live);
+    writeLiveMarker(live);
   }
 
-  private void write(FileSetVersionMarker next) throws IOException {
+  private void writeLiveMarker(FileSetVersionMarker next) throws IOException {
     next.write(liveFile, writeObserver);
     live = next;
     liveStat = statLiveMarkerFile();
@@ -139,7 +139,7 @@ final class FileSetVersionMarkers {
   }
 
   void finishSwitch(FileSetVersionMarker next) throws IOException {
-    write(next);
+    writeLiveMarker(next);
     writeObserver.beforeWrite("end the journal");
     Files.deleteIfExists(journalFile);
   }

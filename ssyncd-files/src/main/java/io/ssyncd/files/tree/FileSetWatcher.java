@@ -130,12 +130,12 @@ final class FileSetWatcher implements Closeable {
    * Returns whether edits may be published, because the quiet period has passed or the wait for it
    * has timed out.
    */
-  boolean isSettled() {
+  boolean isReadyToPublish() {
     processEvents();
-    return debouncer.isScanForced() || (!awaitsOpenFile && isQuiet());
+    return debouncer.isScanForced() || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
-  private boolean isQuiet() {
+  private boolean hasQuietPeriodElapsed() {
     return nanoClock.getAsLong() - changedNanos >= settle.toNanos();
   }
 
@@ -156,8 +156,8 @@ final class FileSetWatcher implements Closeable {
   /** Processes the pending inotify events. */
   void processEvents() {
     processEventsDuringScan();
-    if (!changed && isQuiet()) {
-      debouncer.endHold();
+    if (!changed && hasQuietPeriodElapsed()) {
+      debouncer.stopDelayingPublication();
     }
   }
 
@@ -196,11 +196,11 @@ final class FileSetWatcher implements Closeable {
   void onChange(Runnable listener) {
     WatchService from = service;
     if (from != null) {
-      Threads.startDaemon("files-watch", () -> listen(from, listener));
+      Threads.startDaemon("files-watch", () -> notifyListenerUntilClosed(from, listener));
     }
   }
 
-  private void listen(WatchService from, Runnable listener) {
+  private void notifyListenerUntilClosed(WatchService from, Runnable listener) {
     try {
       while (true) {
         signalledKeys.add(from.take());
@@ -270,7 +270,7 @@ final class FileSetWatcher implements Closeable {
   /** Called when a scan starts. Later changes count towards the next scan. */
   void onScanStart() {
     processEvents();
-    scanBeganQuiet = isQuiet();
+    scanBeganQuiet = hasQuietPeriodElapsed();
     debouncer.onScanStart(scanBeganQuiet);
     // If this scan skips files that are still changing, leave the directory marked as changed, so
     // that it is scanned again once those files stop changing.
@@ -291,7 +291,7 @@ final class FileSetWatcher implements Closeable {
     boolean all = true;
     try {
       for (String each : directories) {
-        watch(service, root.resolve(each), next);
+        registerDirectory(service, root.resolve(each), next);
       }
     } catch (IOException e) {
       all = false;
@@ -312,7 +312,8 @@ final class FileSetWatcher implements Closeable {
     fullyWatched = all;
   }
 
-  private void watch(WatchService by, Path directory, Set<WatchKey> to) throws IOException {
+  private void registerDirectory(WatchService by, Path directory, Set<WatchKey> to)
+      throws IOException {
     try {
       // Registering an already watched directory returns its existing key.
       to.add(directory.register(by, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
@@ -324,7 +325,7 @@ final class FileSetWatcher implements Closeable {
   private void markChanged() {
     changed = true;
     changedNanos = nanoClock.getAsLong();
-    debouncer.startHold();
+    debouncer.startDelayingPublication();
   }
 
   /**
@@ -340,7 +341,7 @@ final class FileSetWatcher implements Closeable {
       backOff();
     }
     if (!succeeded || (scanBeganQuiet && !changed)) {
-      debouncer.endHold();
+      debouncer.stopDelayingPublication();
     }
   }
 

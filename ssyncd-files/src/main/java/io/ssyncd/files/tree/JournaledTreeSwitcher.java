@@ -99,7 +99,7 @@ final class JournaledTreeSwitcher {
     FileSetVersionMarker unfinished = markers.journalMarker().orElse(null);
     FileSetVersionMarker target =
         new FileSetVersionMarker(requested.version(), installed.abandoned(), next);
-    FileSetScanResult live = found == null ? scan(target) : found;
+    FileSetScanResult live = found == null ? scanLiveDirectory(target) : found;
     recordLocalEdits(live);
     Cause cause = requested.cause();
     if (cause.keepsNonConflictingEdits()) {
@@ -109,7 +109,7 @@ final class JournaledTreeSwitcher {
         // An earlier installation was interrupted. Do not merge local edits into the new version,
         // because the partly installed files would be mistaken for such edits.
         cause = Cause.INTERRUPTED;
-      } else if (isEmptied(installed, live)) {
+      } else if (isMissingMostFiles(installed, live)) {
         cause = Cause.EMPTIED;
       }
     }
@@ -126,7 +126,7 @@ final class JournaledTreeSwitcher {
    * Returns whether more than half of the installed version's files are missing. Such a loss is
    * treated as an accident, so the files are restored instead of staying deleted.
    */
-  private boolean isEmptied(FileSetVersionMarker installed, FileSetScanResult live) {
+  private boolean isMissingMostFiles(FileSetVersionMarker installed, FileSetScanResult live) {
     try {
       FileContentCollector.rejectMassDeletion(
           scanner.selectedEntries(installed.manifest()), Manifest.of(live.entries.values()));
@@ -136,7 +136,7 @@ final class JournaledTreeSwitcher {
     }
   }
 
-  private FileSetScanResult scan(FileSetVersionMarker next) throws IOException {
+  private FileSetScanResult scanLiveDirectory(FileSetVersionMarker next) throws IOException {
     try {
       return scanner.scan(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
@@ -160,7 +160,7 @@ final class JournaledTreeSwitcher {
           set.name(),
           target.version());
       SwitchPlan plan = SwitchPlan.read(planFile, target.version());
-      boolean unused = executeSwitch(target, plan, Manifest.EMPTY, scan(target));
+      boolean unused = executeSwitch(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
     }
   }
 
@@ -224,7 +224,7 @@ final class JournaledTreeSwitcher {
           .removeIf(
               each ->
                   each.getValue()
-                      .equals(UndoneChanges.describeState(unfinished.get(each.getKey()))));
+                      .equals(UndoneChanges.describeOwnerAndMode(unfinished.get(each.getKey()))));
     }
     if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
       // An operator explicitly asked to install this version, so do not report a conflict when it
@@ -251,7 +251,7 @@ final class JournaledTreeSwitcher {
    */
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
     FileSetVersionMarker installed = markers.liveMarker();
-    Map<String, TreeEntry> live = scan(installed).entries;
+    Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
     Map<String, TreeEntry> base = scanner.selectedEntries(before).byPath();
     Map<String, TreeEntry> edited = scanner.selectedEntries(rolledBack).byPath();
     ensureMetadataDirectory();
@@ -260,7 +260,7 @@ final class JournaledTreeSwitcher {
         Cause.ROLLED_BACK,
         version,
         installed.version());
-    Set<String> preserved = conflictCopies.preservedPaths(edited);
+    Set<String> preserved = conflictCopies.pathsSavedAsConflictCopies(edited);
     StagedTree staged = new StagedTree(metadataDirectory, version, blobs, writeObserver);
     Path tempEntry = metadataDirectory.resolve(StagedTree.SINGLE_ENTRY_NAME);
     try {
@@ -300,7 +300,7 @@ final class JournaledTreeSwitcher {
     FileSetVersionMarker next =
         new FileSetVersionMarker(version, markers.liveMarker().abandoned(), publishedManifest);
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
-      FileSetScanResult live = found == null ? scan(next) : found;
+      FileSetScanResult live = found == null ? scanLiveDirectory(next) : found;
       for (TreeEntry entry : publishedManifest.entries()) {
         FileStat stat = live.stats.get(entry.path());
         if (stat != null && entry.equals(live.entries.get(entry.path()))) {

@@ -126,7 +126,7 @@ final class LiveDirectoryUpdate {
       }
     }
     for (String path : existingPaths) {
-      if (isUnwanted(path)) {
+      if (mustBeRemoved(path)) {
         remove(path, IfNotEmpty.ABANDON);
       }
     }
@@ -139,7 +139,7 @@ final class LiveDirectoryUpdate {
    * Returns whether a path must be removed. A merge keeps paths that cannot be replicated, such as
    * symbolic links that point outside the file set.
    */
-  private boolean isUnwanted(String path) {
+  private boolean mustBeRemoved(String path) {
     return !wanted.containsKey(path)
         && !(plan.cause().keepsNonConflictingEdits() && live.unsupported.contains(path));
   }
@@ -150,12 +150,13 @@ final class LiveDirectoryUpdate {
       TreeEntry found = live.entries.get(path);
       boolean displaced =
           found == null
-              ? live.unsupported.contains(path) && (wanted.containsKey(path) || isUnwanted(path))
-              : !ThreeWayMerge.hasSameContent(found, wanted.get(path)) && !isInVersion(found);
+              ? live.unsupported.contains(path) && (wanted.containsKey(path) || mustBeRemoved(path))
+              : !ThreeWayMerge.hasSameContent(found, wanted.get(path))
+                  && !hasContentOfKnownVersion(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
         conflictCopies.preserveByLink(
-            root.resolve(path), path, causeFor(found), baseVersion, version);
+            root.resolve(path), path, conflictCauseFor(found), baseVersion, version);
         savedConflictCopy = true;
       }
     }
@@ -178,7 +179,7 @@ final class LiveDirectoryUpdate {
    * checked instead.
    */
   private boolean hasTypeConflict(String path) throws IOException {
-    for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
+    for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
       TreeEntry next = wanted.get(at);
       if (next != null) {
         FileStat current = live.stats.containsKey(at) ? live.stats.get(at) : statOrNull(at);
@@ -225,13 +226,14 @@ final class LiveDirectoryUpdate {
 
   private void moveToConflictCopy(String path) throws IOException {
     tree.closeSubdirectories();
-    conflictCopies.preserveByMove(root.resolve(path), path, causeFor(null), baseVersion, version);
+    conflictCopies.preserveByMove(
+        root.resolve(path), path, conflictCauseFor(null), baseVersion, version);
     savedConflictCopy = true;
   }
 
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
-      if (!wasCompleteAtScan(
+      if (!subtreeMatchedTargetAtScan(
           // Create the missing directory, unless it was already correct at the scan. In that case a
           // user has deleted it since, and the deletion stays as a local edit.
           entry)) {
@@ -251,7 +253,7 @@ final class LiveDirectoryUpdate {
    * Returns whether, at the time of the scan, a directory and all entries that the target version
    * has below it already matched that version.
    */
-  private boolean wasCompleteAtScan(TreeEntry directory) {
+  private boolean subtreeMatchedTargetAtScan(TreeEntry directory) {
     String prefix = directory.path() + "/";
     return directory.equalsIgnoringTime(live.entries.get(directory.path()))
         && wanted.values().stream()
@@ -315,7 +317,7 @@ final class LiveDirectoryUpdate {
                 // report the deletion as overwritten.
                 .type()) {
       conflictCopies.recordUndoneChanges(
-          Map.of(path, UndoneChanges.DELETED), causeFor(null), baseVersion, version);
+          Map.of(path, UndoneChanges.DELETED), conflictCauseFor(null), baseVersion, version);
       conflictCopies.sync();
     }
     replacedFileGuard.recordOriginalPath(path);
@@ -329,7 +331,7 @@ final class LiveDirectoryUpdate {
    */
   private void preserveIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
-    boolean edited = found == null || !isInVersion(found);
+    boolean edited = found == null || !hasContentOfKnownVersion(found);
     if (edited
         || !current.equals(live.stats.get(path))
         || (current.fileType() == FileStat.FILE
@@ -337,7 +339,7 @@ final class LiveDirectoryUpdate {
       conflictCopies.preserveByLink(
           root.resolve(path),
           path,
-          edited ? causeFor(found) : Cause.BEING_WRITTEN,
+          edited ? conflictCauseFor(found) : Cause.BEING_WRITTEN,
           baseVersion,
           version);
       conflictCopies.sync();
@@ -345,7 +347,7 @@ final class LiveDirectoryUpdate {
     }
   }
 
-  private boolean isInVersion(TreeEntry found) {
+  private boolean hasContentOfKnownVersion(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
         || (!plan.preserveBase()
@@ -358,7 +360,7 @@ final class LiveDirectoryUpdate {
    * the reason for the version change. During a rollback, however, a file whose content is not from
    * the rolled-back version is recorded as an ordinary conflict.
    */
-  private Cause causeFor(@Nullable TreeEntry found) {
+  private Cause conflictCauseFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK
             && (found == null || !ThreeWayMerge.hasSameContent(found, base.get(found.path())))
         ? Cause.CONFLICT

@@ -161,7 +161,7 @@ final class NativeFiles {
   private static Directory openAt(int parent, String name, int flags) throws IOException {
     int fd = LIBC.openat(parent, toCString(name), flags);
     if (fd < 0) {
-      throw failure("open", name);
+      throw exceptionFromErrno("open", name);
     }
     return new Directory(fd);
   }
@@ -179,14 +179,14 @@ final class NativeFiles {
       size = LIBC.lgetxattr(path, name, value, value.length);
     }
     if (size < 0 && !isAttributeAbsent()) {
-      throw failure("read " + name + " of", file.toString());
+      throw exceptionFromErrno("read " + name + " of", file.toString());
     }
     return Arrays.copyOf(value, (int) Math.max(size, 0));
   }
 
   static void setAttribute(Path file, String name, byte[] value) throws IOException {
     if (LIBC.lsetxattr(toCString(file.toString()), name, value, value.length, 0) < 0) {
-      throw failure("set " + name + " of", file.toString());
+      throw exceptionFromErrno("set " + name + " of", file.toString());
     }
   }
 
@@ -195,7 +195,7 @@ final class NativeFiles {
     if (getAttribute(file, name).length > 0
         && LIBC.lremovexattr(toCString(file.toString()), name) < 0
         && !isAttributeAbsent()) {
-      throw failure("remove " + name + " of", file.toString());
+      throw exceptionFromErrno("remove " + name + " of", file.toString());
     }
   }
 
@@ -213,7 +213,7 @@ final class NativeFiles {
     return (path + '\0').getBytes(FileNameEncoding.CHARSET);
   }
 
-  private static IOException failure(String action, String file) {
+  private static IOException exceptionFromErrno(String action, String file) {
     int error = lastErrno();
     return error == Errno.ENOENT.intValue() || error == Errno.ENOTDIR.intValue()
         ? new NoSuchFileException(file)

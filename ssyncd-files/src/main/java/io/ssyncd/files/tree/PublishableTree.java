@@ -50,10 +50,12 @@ final class PublishableTree {
     this.causes = new TreeMap<>(known);
     changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
     boolean complete = causes.isEmpty() && scan.misnamed.isEmpty();
-    this.manifest = complete ? scan.manifest() : combine(base.manifest().byPath());
+    this.manifest =
+        complete ? scan.manifest() : mergeScanWithInstalledEntries(base.manifest().byPath());
   }
 
-  private Manifest combine(Map<String, TreeEntry> before) throws RefusedException {
+  private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> before)
+      throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheld);
     // The scan skips file names that the JVM's locale cannot decode. Published files with such
@@ -87,7 +89,7 @@ final class PublishableTree {
   private static void putWithParents(
       TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
     all.put(entry.path(), entry);
-    TreeEntry parent = before.get(TreeRules.parent(entry.path()));
+    TreeEntry parent = before.get(TreeRules.parentPath(entry.path()));
     if (parent != null) {
       TreeEntry now = all.get(parent.path());
       if (now == null || now.type() != Type.DIRECTORY) {
@@ -98,7 +100,7 @@ final class PublishableTree {
 
   /** Returns whether a path, or a directory above it, is one of {@code paths}. */
   static boolean isAtOrBelow(Set<String> paths, String path) {
-    for (String at = path; !at.isEmpty(); at = TreeRules.parent(at)) {
+    for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
       if (paths.contains(at)) {
         return true;
       }

@@ -57,12 +57,12 @@ final class PublishableTreeBuilder {
     List<WithheldPath> awaited = List.of();
     try {
       FileSetScanResult found = directoryScan.read();
-      watch.watchDirectories(directories(found));
+      watch.watchDirectories(directoriesToWatch(found));
       watch.processEventsDuringScan();
       FileSetVersionMarker live = base.get();
       Set<String> unstablePaths = new HashSet<>(debouncer.changingPaths(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = blockingOpenFiles(found, debouncer::mayPublishWithout);
+      awaited = findOpenFilesThatDelayPublishing(found, debouncer::mayPublishWithout);
       List<WithheldPath> report = new ArrayList<>(snapshot.withheldPaths());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
@@ -85,7 +85,7 @@ final class PublishableTreeBuilder {
     }
   }
 
-  private static List<String> directories(FileSetScanResult found) {
+  private static List<String> directoriesToWatch(FileSetScanResult found) {
     List<String> all = new ArrayList<>(List.of(""));
     all.addAll(found.abandoned);
     for (TreeEntry entry : found.entries.values()) {
@@ -97,7 +97,7 @@ final class PublishableTreeBuilder {
   }
 
   /** Returns the files that are open for writing and still delay the publication of other edits. */
-  private static List<WithheldPath> blockingOpenFiles(
+  private static List<WithheldPath> findOpenFilesThatDelayPublishing(
       FileSetScanResult found, Predicate<String> overdue) {
     return found.withheld.entrySet().stream()
         .filter(each -> each.getValue() == Cause.OPEN && !overdue.test(each.getKey()))
@@ -116,12 +116,13 @@ final class PublishableTreeBuilder {
    *
    * @throws RefusedException if a file is open for writing and has not yet exceeded its time limit
    */
-  PublishableTree captureNow(FileSetScanResult found, FileSetVersionMarker base)
+  PublishableTree buildWithoutQuietPeriod(FileSetScanResult found, FileSetVersionMarker base)
       throws RefusedException {
     watch.processEvents();
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
-    List<WithheldPath> awaited = blockingOpenFiles(found, debouncer::mayProceedWithout);
+    List<WithheldPath> awaited =
+        findOpenFilesThatDelayPublishing(found, debouncer::mayReloadOrWriteWithout);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -137,8 +138,8 @@ final class PublishableTreeBuilder {
   PublishableTree storeContents(PublishableTree snapshot) throws IOException, RefusedException {
     List<String> changed = collector.storeContents(root, snapshot.manifest());
     for (String path : changed) {
-      if (!debouncer.mayProceedWithout(path) && !snapshot.isWithheld(path)) {
-        throw FileContentCollector.changedWhileRead(path);
+      if (!debouncer.mayReloadOrWriteWithout(path) && !snapshot.isWithheld(path)) {
+        throw FileContentCollector.changedWhileReadingException(path);
       }
     }
     return changed.isEmpty() ? snapshot : snapshot.withWithheldPaths(changed);
@@ -180,7 +181,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::mayProceedWithout);
+    return !edited.stream().allMatch(debouncer::mayReloadOrWriteWithout);
   }
 
   /**

@@ -77,7 +77,7 @@ final class ReplacedFileGuard {
               || current.gid() != scanned.gid())) {
         reportLostPermissionChange(path);
       }
-      delete(
+      deleteAfterSavingIfWritten(
           path,
           open
               || lastChecked == null
@@ -105,13 +105,15 @@ final class ReplacedFileGuard {
         TreeEntry entry = entries.get(path);
         if (entry != null && ConflictCopies.hasContent(file, entry)) {
           sameContent = true;
-          sameAccess |= UndoneChanges.describeState(entry).equals(ConflictCopies.stateOf(file));
+          sameAccess |=
+              UndoneChanges.describeOwnerAndMode(entry)
+                  .equals(ConflictCopies.describeOwnerAndMode(file));
         }
       }
       if (sameContent && !sameAccess) {
         reportLostPermissionChange(path);
       }
-      delete(path, open || !sameContent);
+      deleteAfterSavingIfWritten(path, open || !sameContent);
     }
     Files.deleteIfExists(originalPathLink);
   }
@@ -122,11 +124,14 @@ final class ReplacedFileGuard {
 
   private void reportLostPermissionChange(String path) throws IOException {
     conflictCopies.recordUndoneChanges(
-        Map.of(path, ConflictCopies.stateOf(file)), Cause.BEING_WRITTEN, base, version);
+        Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
+        Cause.BEING_WRITTEN,
+        base,
+        version);
     conflictCopies.sync();
   }
 
-  private void delete(String path, boolean written) throws IOException {
+  private void deleteAfterSavingIfWritten(String path, boolean written) throws IOException {
     if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
       conflictCopies.preserveByMove(file, path, Cause.BEING_WRITTEN, base, version);
       preserved = true;

@@ -62,7 +62,7 @@ final class SecureDirectoryTree implements Closeable {
 
   /** Opens the parent directory of a path. The result is valid until the next call. */
   private SecureDirectoryStream<Path> openParent(String path) throws IOException {
-    String directory = TreeRules.parent(path);
+    String directory = TreeRules.parentPath(path);
     while (!isAtOrBelow(levels.element().path(), directory)) {
       levels.pop().stream().close();
     }
@@ -113,7 +113,7 @@ final class SecureDirectoryTree implements Closeable {
     // mistake it for the new version's file.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
-    String parent = TreeRules.parent(path);
+    String parent = TreeRules.parentPath(path);
     try (NativeFiles.Directory in = NativeFiles.openDirectory(root, parent)) {
       if (!AtomicFileExchange.exchange(
           metadataTree.root.resolve(OUTGOING), in.path().resolve(fileName(path)))) {
@@ -193,7 +193,7 @@ final class SecureDirectoryTree implements Closeable {
     PosixFileAttributeView view = attributeView(entry.path());
     if (entry.type() == Type.FILE && PosixAcls.hasAccessAcl(file)) {
       try (NativeFiles.Directory parent =
-          NativeFiles.openDirectory(root, TreeRules.parent(entry.path()))) {
+          NativeFiles.openDirectory(root, TreeRules.parentPath(entry.path()))) {
         Path pinned = parent.path().resolve(fileName(entry.path()));
         PosixAcls.copyLimitedByMode(pinned, pinned, entry.mode());
       }

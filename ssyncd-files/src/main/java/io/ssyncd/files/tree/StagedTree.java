@@ -178,13 +178,13 @@ final class StagedTree {
   }
 
   private Path parentOf(String path) {
-    return root.resolve(TreeRules.parent(path));
+    return root.resolve(TreeRules.parentPath(path));
   }
 
   /** Creates an entry and its parent directories in the staging directory. */
   private void write(TreeEntry entry) throws IOException {
     Path to = tempRoot.resolve(entry.path());
-    String above = TreeRules.parent(entry.path());
+    String above = TreeRules.parentPath(entry.path());
     if (directories.add(above)) {
       Files.createDirectories(tempRoot.resolve(above));
     }

@@ -58,7 +58,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void theLargestReportsFitIntoOneResponse() throws Exception {
+  void maximumSizeConflictReportsFitIntoOneMemberStateResponse() throws Exception {
     for (int length : new int[] {1, 60, 1_024}) {
       SortedMap<String, FileSetMemberState> all =
           states(FileSet.MAX_SETS, report("x".repeat(length), 500));

@@ -21,7 +21,8 @@ class DuplicateEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 
   @Test
-  void aRollBackPreservesTheEditOnEveryMemberThatMadeIt(@TempDir Path directory) throws Exception {
+  void rollbackSavesConflictCopyOnEveryMemberWithTheRolledBackEdit(@TempDir Path directory)
+      throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
       cluster.publish("a", "index", "hello");
       cluster.awaitConvergence(MEMBERS);
@@ -41,12 +42,16 @@ class DuplicateEditsTest {
   void detectsFileRewrittenAfterVersionWasAppliedByModificationTime() {
     Manifest outgoing = file("new", 2);
 
-    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), file("old", 1)))
+    assertThat(
+            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), file("old", 1)))
         .isTrue();
-    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), Manifest.EMPTY))
+    assertThat(
+            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), Manifest.EMPTY))
         .isTrue();
-    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, outgoing, file("old", 1))).isFalse();
-    assertThat(DuplicateEdits.wasMadeAfterInstall(outgoing, file("new", 3), file("new", 1)))
+    assertThat(DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, outgoing, file("old", 1)))
+        .isFalse();
+    assertThat(
+            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), file("new", 1)))
         .isFalse();
   }
 

@@ -283,7 +283,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest read() {
+    public Manifest readCurrentManifest() {
       synchronized (FakeHost.this) {
         checkAlive();
         return manifest(live);
@@ -347,7 +347,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest storeLiveVersion() {
+    public Manifest copyInstalledVersionToBlobStore() {
       synchronized (FakeHost.this) {
         checkAlive();
         live.values().forEach(text -> addBlob(text.getBytes(StandardCharsets.UTF_8)));
@@ -506,13 +506,13 @@ final class FakeHost {
     }
 
     @Override
-    public void unstage(long number) {
+    public void discardStagedVersion(long number) {
       checkAlive();
       staged.remove(number);
     }
 
     @Override
-    public void reload() throws IOException, RefusedException {
+    public void reloadService() throws IOException, RefusedException {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
         if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {

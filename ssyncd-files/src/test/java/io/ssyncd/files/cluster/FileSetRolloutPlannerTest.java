@@ -63,7 +63,7 @@ class FileSetRolloutPlannerTest {
   }
 
   private void setReloadProgress(String member, FileSetStepProgress reloaded) {
-    states.put(member, state(VERSION, FileSetStepProgress.ready(VERSION), reloaded));
+    states.put(member, state(VERSION, FileSetStepProgress.ofCompletedStep(VERSION), reloaded));
   }
 
   private static FileSetLogEntry stateChangeEntry(State to, String why) {
@@ -115,7 +115,10 @@ class FileSetRolloutPlannerTest {
     for (int done = 0; done < 5; done++) {
       states.put(
           "lb2",
-          state(0, FileSetStepProgress.working(VERSION, done, ""), FileSetStepProgress.NONE));
+          state(
+              0,
+              FileSetStepProgress.ofWorkInProgress(VERSION, done, ""),
+              FileSetStepProgress.NONE));
       assertThat(planner.nextStep(staged, members("lb1", "lb2"), done * 50 * SECOND)).isNull();
     }
     assertThat(planner.nextStep(staged, members("lb1", "lb2"), 260 * SECOND))
@@ -133,11 +136,11 @@ class FileSetRolloutPlannerTest {
     }
     for (String next : List.of("lb2", "lb3", "lb1")) {
       assertThat(planner.nextStep(live, all, 0)).isNull();
-      setReloadProgress(next, FileSetStepProgress.working(VERSION, 0, ""));
+      setReloadProgress(next, FileSetStepProgress.ofWorkInProgress(VERSION, 0, ""));
       assertThat(planner.nextStep(live, all, 0)).isNull();
       assertThat(reloads).as("it alone is asked").containsExactly(next, next);
       reloads.clear();
-      setReloadProgress(next, FileSetStepProgress.ready(VERSION));
+      setReloadProgress(next, FileSetStepProgress.ofCompletedStep(VERSION));
     }
     assertThat(planner.nextStep(live, all, 0)).isEqualTo(stateChangeEntry(State.PROVEN, ""));
     assertThat(reloads).isEmpty();
@@ -147,12 +150,12 @@ class FileSetRolloutPlannerTest {
   void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
     FileSetVersionHistory live = versions(State.LIVE, false);
     setReloadProgress("lb1", FileSetStepProgress.NONE);
-    setReloadProgress("lb2", FileSetStepProgress.refused(VERSION, "it does not start"));
+    setReloadProgress("lb2", FileSetStepProgress.ofRefusedStep(VERSION, "it does not start"));
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
-    setReloadProgress("lb2", FileSetStepProgress.working(VERSION, 0, ""));
+    setReloadProgress("lb2", FileSetStepProgress.ofWorkInProgress(VERSION, 0, ""));
     assertThat(planner.nextStep(live, members("lb1", "lb2"), SECOND)).isNull();
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 121 * SECOND))
         .isEqualTo(stateChangeEntry(State.BACK, "lb2 did not reload its service within 120 s"));
@@ -161,7 +164,7 @@ class FileSetRolloutPlannerTest {
   @Test
   void memberAbsentDuringCheckCannotVetoVersion() {
     FileSetVersionHistory live = versions(State.LIVE, false);
-    setReloadProgress("lb1", FileSetStepProgress.ready(VERSION));
+    setReloadProgress("lb1", FileSetStepProgress.ofCompletedStep(VERSION));
     setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");
     assertThat(planner.nextStep(live, members("lb1", "lb2"), 0)).as("it catches up").isNull();
     setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "no such user");
@@ -175,7 +178,7 @@ class FileSetRolloutPlannerTest {
    */
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() {
-    FileSetStepProgress failed = FileSetStepProgress.refused(VERSION, "not permitted");
+    FileSetStepProgress failed = FileSetStepProgress.ofRefusedStep(VERSION, "not permitted");
     setReloadProgress("lb1", FileSetStepProgress.NONE);
     states.put("lb2", state(0, FileSetStepProgress.NONE, failed));
     assertThat(planner.nextStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))

@@ -76,7 +76,7 @@ class FileSetsTest {
   }
 
   @Test
-  void localEditIsReportedAsIntentionallyNotReadyAfterOneSecond() throws Exception {
+  void memberWithUnpublishedEditReportsNotReadyAfterOneSecond() throws Exception {
     startCluster(false, "a", "b", "w");
     assertThat(cluster.sets("a").readiness()).as("no version yet").isEmpty();
     cluster.publish("a", "index", "hello");
@@ -401,7 +401,7 @@ class FileSetsTest {
 
   @Test
   @Tag("long")
-  void prunesOldBlobsEverywhereAndKeepsRefusedBlobsOnlyOnAuthor() throws Exception {
+  void prunesOldBlobsAndKeepsRejectedVersionOnlyOnPublishingMember() throws Exception {
     startCluster(false, "a", "b");
     cluster.publish("a", "key", "secret");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -583,7 +583,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void appliesVersionIdenticalToRevertedLocalDryRun() throws Exception {
+  void installsPeersVersionAfterSameEditWasDryRunAndRevertedLocally() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.publish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));

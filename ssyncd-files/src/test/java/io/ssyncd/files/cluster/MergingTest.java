@@ -69,7 +69,7 @@ class MergingTest {
   }
 
   @Test
-  void aSetWithoutAVersionWarnsOnEveryMember() throws Exception {
+  void everyMemberWarnsUntilFileSetIsFirstPublished() throws Exception {
     cluster = new FilesCluster(directory, true, "a", "b", "c", "w").start();
     awaitThat(
         "all warn",
@@ -99,7 +99,7 @@ class MergingTest {
   }
 
   @Test
-  void aConflictIsReportedEverywhereUntilAWitnessDismissesIt() throws Exception {
+  void conflictWarningCanBeDismissedClusterWideFromAWitnessMember() throws Exception {
     startCluster(false);
     createConflictOnMemberB();
     awaitThat(
@@ -137,7 +137,7 @@ class MergingTest {
   }
 
   @Test
-  void anEditThatASkippedVersionContainsIsNoConflict() throws Exception {
+  void localEditMatchingVersionMissedWhileOfflineIsNotReportedAsConflict() throws Exception {
     startCluster(false);
     cluster.kill("b");
     cluster.host("b").edit("index", "step 1");
@@ -152,7 +152,7 @@ class MergingTest {
   }
 
   @Test
-  void aRollBackIsReportedByEveryMemberThatMadeTheEditAndLeavesOtherEdits() throws Exception {
+  void rollbackWarnsOnMembersWithRolledBackEditAndKeepsUnrelatedEdits() throws Exception {
     startCluster(false);
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
@@ -183,7 +183,7 @@ class MergingTest {
   }
 
   @Test
-  void restoresReportTheEditsThatTheyReplace() throws Exception {
+  void restoreCommandsWarnAboutOverwrittenLocalEdits() throws Exception {
     startCluster(false);
     cluster.publish("a", "index", "second");
     cluster.awaitCurrentVersion("b");

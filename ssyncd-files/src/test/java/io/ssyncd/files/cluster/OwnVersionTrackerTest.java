@@ -58,7 +58,8 @@ class OwnVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void keepsFileRevertedDuringDowntimeAsLocalEdit(boolean anotherVersionFollows) throws Exception {
+  void fileRevertedWhilePublisherWasDownIsKeptAsLocalEdit(boolean anotherVersionFollows)
+      throws Exception {
     proposeOnBAndCrash("second", State.PROVEN);
     cluster.host("b").edit("index", "first");
     if (anotherVersionFollows) {
@@ -71,7 +72,7 @@ class OwnVersionTrackerTest {
   }
 
   @Test
-  void rolledBackContentIsPreservedAlthoughTheAuthorHasReplacedIt() throws Exception {
+  void savesRolledBackContentEvenIfPublisherEditedFileAgain() throws Exception {
     proposeOnBAndCrash("crash c", State.BACK);
     cluster.host("b").edit("index", "later");
     cluster.restart("b");

@@ -96,12 +96,12 @@ class CheckTest {
     Manifest next = two.collect();
     two.tree().markPublished(8, next);
     two.write("a.cfg", "bad");
-    assertThatThrownBy(() -> two.tree().reload())
+    assertThatThrownBy(() -> two.tree().reloadService())
         .isInstanceOf(IOException.class)
         .hasMessageContaining("unpublished edits");
     assertThat(dir.resolve("reloads")).doesNotExist();
     two.write("a.cfg", "better");
-    two.tree().reload();
+    two.tree().reloadService();
     assertThat(dir.resolve("reloads")).hasContent("read");
   }
 
@@ -112,13 +112,13 @@ class CheckTest {
     two.tree().markPublished(8, two.write("a.cfg", "new").collect());
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
-      assertThatThrownBy(() -> two.tree().reload())
+      assertThatThrownBy(() -> two.tree().reloadService())
           .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
           .hasMessageContaining(
               WithheldPath.describe(
                   List.of(new WithheldPath("next.pem", WithheldPath.Cause.OPEN))));
     }
-    two.tree().reload();
+    two.tree().reloadService();
   }
 
   /**
@@ -144,7 +144,7 @@ class CheckTest {
   }
 
   @Test
-  void anotherDirectoryIsCheckedAsIfItWereLive() throws Exception {
+  void checkCommandSeesImportedDirectoryAtTheLivePath() throws Exception {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("a.cfg"), "new");
     two.write("a.cfg", "old");
@@ -159,7 +159,7 @@ class CheckTest {
   @Test
   void reportsOutputOfFailedReload() throws Exception {
     two.reload.addAll(List.of("/bin/sh", "-c", "echo no such service; exit 5"));
-    assertThatThrownBy(() -> two.tree().reload())
+    assertThatThrownBy(() -> two.tree().reloadService())
         .isInstanceOf(RefusedException.class)
         .hasMessageContaining("no such service");
   }

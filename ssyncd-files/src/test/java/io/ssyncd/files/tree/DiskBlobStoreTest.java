@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void doesNotPruneExternallyRestoredBlobBeforeIndexingIt() throws Exception {
+  void blobAddedByAnotherStoreInstanceSurvivesFirstPrune() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());
@@ -174,7 +174,7 @@ class DiskBlobStoreTest {
    * exits.
    */
   @Test
-  void secondInstanceLeavesTempFilesAloneAndPruningDeletesStaleOnes() throws Exception {
+  void secondStoreInstanceKeepsTempFilesButPruningDeletesStaleTempFiles() throws Exception {
     byte[] large = new byte[200_000];
     Hash hash = Hash.of(large);
     InputStream halfWay =

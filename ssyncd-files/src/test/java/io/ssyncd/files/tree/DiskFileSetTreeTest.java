@@ -122,7 +122,7 @@ class DiskFileSetTreeTest {
 
   /** The version with the first edit goes live after the user has already made a second edit. */
   @Test
-  void authorKeepsNewerEditWhileEarlierVersionGoesLive() throws Exception {
+  void publisherKeepsEditMadeWhileItsVersionWasBeingRolledOut() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
     one.tree().stage(7, first);
@@ -282,7 +282,7 @@ class DiskFileSetTreeTest {
     assertThat(one.blobs.findMissing(first.contentHashes())).hasSize(2);
     one.write("b", "edited");
 
-    assertThat(one.tree().storeLiveVersion()).isEqualTo(first);
+    assertThat(one.tree().copyInstalledVersionToBlobStore()).isEqualTo(first);
 
     assertThat(one.blobs.findMissing(first.contentHashes()))
         .containsExactly(first.entries().get(1).hash());
@@ -466,7 +466,7 @@ class DiskFileSetTreeTest {
     Manifest second = one.write("a", "2").collect();
     two.fetch(second, one);
     two.tree().stage(8, second);
-    two.tree().unstage(8);
+    two.tree().discardStagedVersion(8);
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
 
     two.applyVersion(9, second, one);

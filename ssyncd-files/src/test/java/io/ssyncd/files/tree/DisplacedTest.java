@@ -123,8 +123,8 @@ class DisplacedTest {
     "delete,b,false",
     "rename,new,true"
   })
-  void aWriteAtTheLastMomentIsPreserved(String step, String path, boolean byRename)
-      throws Exception {
+  void writeJustBeforeFileIsReplacedIsSavedAsConflictCopy(
+      String step, String path, boolean byRename) throws Exception {
     Files.delete(one.etc.resolve("b"));
     Manifest next = one.write("a", "2").write("new", "2").collect();
     Path file = two.etc.resolve(path);
@@ -156,7 +156,7 @@ class DisplacedTest {
   }
 
   @Test
-  void refusesOnlyConflictingVersionsAtConflictCopySizeLimit() throws Exception {
+  void atConflictCopySizeLimitRejectsOnlyVersionsThatCauseNewConflicts() throws Exception {
     applyConflictingVersion(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
@@ -173,14 +173,14 @@ class DisplacedTest {
   }
 
   @Test
-  void copiesOfAnEarlierReleaseAreNotReported() throws Exception {
+  void conflictCopiesMadeByOlderSsyncdReleaseAreNotReported() throws Exception {
     two.write(".ssyncd/aside/5/a", "old");
     assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
     assertThat(two.tree().conflictDirectories()).hasSize(1);
   }
 
   @Test
-  void aRollBackPreservesTheAuthorsFilesAndLeavesOtherEdits() throws Exception {
+  void rollbackSavesPublishersChangesAsConflictCopiesAndKeepsUnrelatedEdits() throws Exception {
     two.tree().markPublished(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stage(7, first);
@@ -192,7 +192,7 @@ class DisplacedTest {
   }
 
   @Test
-  void intermediateLocalEditArrivingAsVersionIsNoConflict() throws Exception {
+  void incomingVersionMatchingEarlierLocalEditIsNotAConflict() throws Exception {
     two.write("a", "step 1").tree().recordEditHistory();
     two.write("a", "step 2");
     two.applyVersion(8, one.write("a", "step 1").collect(), one);
@@ -201,7 +201,7 @@ class DisplacedTest {
   }
 
   @Test
-  void contentAndModeOfOneFileMerge() throws Exception {
+  void mergesContentEditAndChmodOfSameFileFromDifferentMembers() throws Exception {
     Files.setAttribute(two.write("b", "mine").etc.resolve("a"), "unix:mode", 0600);
     Files.setAttribute(one.write("a", "2").etc.resolve("b"), "unix:mode", 0640);
     two.applyVersion(8, one.collect(), one);
@@ -228,7 +228,7 @@ class DisplacedTest {
    * an ordinary local edit.
    */
   @Test
-  void anEmptiedDirectoryIsRefilledEvenIfTheSwitchIsInterrupted() throws Exception {
+  void restoresMassDeletedFilesEvenIfVersionInstallCrashes() throws Exception {
     Files.delete(two.etc.resolve("a"));
     Files.delete(two.etc.resolve("b"));
     two.write("c", "foreign");
@@ -289,24 +289,24 @@ class DisplacedTest {
     configureCheckAndReload();
     two.open(DiskWriteObserver.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
-    assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
   @Test
-  void anEditThatIsMadeWhileTheCheckRunsIsCheckedToo() throws Exception {
+  void checkCommandRunsAgainForEditMadeDuringItsPreviousRun() throws Exception {
     configureCheckAndReload();
     two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
-    assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+    assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
   @Test
-  void aFileThatChangesDuringEveryCheckDoesNotPreventTheReload() throws Exception {
+  void serviceReloadsEvenIfAFileChangesDuringEveryCheckCommandRun() throws Exception {
     configureCheckAndReload();
     AtomicInteger checks = new AtomicInteger();
     two.write("a", "2").open(editAfterEachCheck("c", () -> "check " + checks.incrementAndGet()));
-    two.tree().reload();
+    two.tree().reloadService();
     assertThat(checks.get()).isBetween(2, DiskFileSetTree.MAX_CHECKS);
     assertThat(dir.resolve("reloaded")).exists();
   }

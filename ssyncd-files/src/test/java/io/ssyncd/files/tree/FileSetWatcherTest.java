@@ -116,16 +116,16 @@ class FileSetWatcherTest {
   @Test
   void periodicScanDoesNotMarkChangingTreeAsSettled() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
-    assertThat(watch.isSettled()).isTrue();
+    assertThat(watch.isReadyToPublish()).isTrue();
     Files.createFile(dir.resolve("a"));
     awaitChange();
     advanceClock(SETTLE.dividedBy(2));
     assertThat(watch.isScanDue()).isTrue();
     watch.onScanStart();
     watch.onScanEnd(true);
-    assertThat(watch.isSettled()).isFalse();
+    assertThat(watch.isReadyToPublish()).isFalse();
     advanceClock(SETTLE.dividedBy(2));
-    assertThat(watch.isSettled()).isTrue();
+    assertThat(watch.isReadyToPublish()).isTrue();
   }
 
   /**

@@ -40,7 +40,7 @@ class OnlyTest {
   }
 
   @Test
-  void readsNothingButTheSelectedNames() throws Exception {
+  void scanReadsOnlyPathsMatchingTheOnlySetting() throws Exception {
     two.write("a.cfg", "1").write("x.map", "1").write("certs/deep/k", "1").write("certs/local", "");
     two.write("b.cfg", "1").write("other/a.cfg", "1").link("out", "/etc/passwd");
     try (RandomAccessFile large =
@@ -49,7 +49,7 @@ class OnlyTest {
 
       assertThat(two.collect().byPath())
           .containsOnlyKeys("a.cfg", "x.map", "certs", "certs/deep", "certs/deep/k");
-      assertThat(two.tree().omittedPaths()).isEmpty();
+      assertThat(two.tree().pathsOmittedFromLastPublish()).isEmpty();
     }
   }
 
@@ -58,7 +58,7 @@ class OnlyTest {
    * release 1.0.0.
    */
   @Test
-  void aVersionWithUnselectedPathsChangesNoneOfThem() throws Exception {
+  void installingVersionLeavesPathsOutsideTheOnlySettingUnchanged() throws Exception {
     two.write("b.cfg", "mine").write("c.cfg", "same").write("other/x", "mine");
     one.write("a.cfg", "1").write("b.cfg", "theirs").write("c.cfg", "same").write("other", "file");
     Manifest unrestricted = one.write("new", "theirs").collect();
@@ -75,7 +75,7 @@ class OnlyTest {
   }
 
   @Test
-  void theCheckSeesUnselectedFiles() throws Exception {
+  void checkCommandSeesFilesOutsideTheOnlySetting() throws Exception {
     assumeTrue(
         ExternalCommand.run(List.of("unshare", "--mount", "true")).exit() == 0, "root mounts");
     two.check.addAll(

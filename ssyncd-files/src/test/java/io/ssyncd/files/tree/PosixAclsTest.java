@@ -82,7 +82,8 @@ class PosixAclsTest {
     assertThat(FileStat.of(key).permissions()).isEqualTo(0640);
 
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
-    assertThat(one.tree().omittedPaths()).containsExactly(new WithheldPath("shop.key", Cause.ACL));
+    assertThat(one.tree().pathsOmittedFromLastPublish())
+        .containsExactly(new WithheldPath("shop.key", Cause.ACL));
     assertThatThrownBy(() -> two.tree().prepareForPublishing(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
             RefusedException.class,
@@ -141,7 +142,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void aVersionRestrictsPathsThatHaveALocalAcl() throws Exception {
+  void stricterModeFromNewVersionAlsoAppliesToPathsWithLocalAcl() throws Exception {
     two.applyVersion(7, one.write("keys/a", "1").collect(), one);
     setAcl(two.etc.resolve("keys"), 0755, 5);
     setAcl(two.etc.resolve("keys/a"), 0644, 4);
@@ -190,7 +191,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void aMergedChmodRestrictsAnEditedFileAndKeepsItsAcl() throws Exception {
+  void chmodFromPeerAppliesToLocallyEditedFileAndKeepsItsAcl() throws Exception {
     chmod(one.write("a.cfg", "1").etc.resolve("a.cfg"), 0644);
     two.applyVersion(7, one.collect(), one);
     Path file = two.write("a.cfg", "edited").etc.resolve("a.cfg");

@@ -80,7 +80,7 @@ class UndoneTest {
   }
 
   @Test
-  void aRolledBackModeAndDeletionAreReportedUntilAVersionHasThem() throws Exception {
+  void rolledBackChmodAndDeletionAreReportedUntilRepublished() throws Exception {
     chmod(two, "a", 0600);
     StagedTree.deleteAll(two.etc.resolve("d"));
     Manifest edited = two.collect();
@@ -112,7 +112,7 @@ class UndoneTest {
   }
 
   @Test
-  void aDeletionThatLosesAgainstAnEditIsReportedOnEitherSide() throws Exception {
+  void reportsLocalOrRemoteDeletionOverriddenByConcurrentEdit() throws Exception {
     Files.delete(one.write("a", "theirs").etc.resolve("b"));
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
@@ -123,7 +123,7 @@ class UndoneTest {
   }
 
   @Test
-  void aModeThatLosesAgainstAnotherIsReported() throws Exception {
+  void reportsLocalChmodOverriddenByPeersChmod() throws Exception {
     chmod(one, "a", 0640);
     chmod(two, "a", 0755);
     two.applyVersion(8, one.collect(), one);
@@ -131,10 +131,10 @@ class UndoneTest {
   }
 
   @Test
-  void aPlaybookThatDeletesAndRecreatesAFileIsNoConflict() throws Exception {
+  void fileDeletedOnBothMembersAndRecreatedLocallyIsNotAConflict() throws Exception {
     Files.delete(one.etc.resolve("a"));
     Files.delete(two.etc.resolve("a"));
-    two.tree().read();
+    two.tree().readCurrentManifest();
     two.write("a", "again").applyVersion(8, one.collect(), one);
     assertThat(two.read("a")).isEqualTo("again");
     assertThat(describeUndoneChanges()).isEmpty();
@@ -148,14 +148,14 @@ class UndoneTest {
   }
 
   @Test
-  void aDeletionAfterTheProposalOfAFirstVersionIsReported() throws Exception {
+  void reportsFileDeletedBetweenProposingAndInstallingFirstVersion() throws Exception {
     Files.delete(one.etc.resolve("a"));
     one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
   }
 
   @Test
-  void theAuthorPreservesRolledBackContentThatItHasReplacedSince() throws Exception {
+  void rollbackSavesPublishedContentEvenIfFileWasEditedAgain() throws Exception {
     Manifest edited = two.write("a", "shared").write("b", "kept").collect();
     two.tree().markPublished(8, edited);
     two.write("a", "later");
@@ -168,7 +168,8 @@ class UndoneTest {
 
   @ParameterizedTest
   @CsvSource({"rename,a,late", "delete,b,late", "rename,a,"})
-  void aLastMomentWriteSurvivesACrash(String step, String path, String text) throws Exception {
+  void writeJustBeforeFileIsReplacedSurvivesCrashDuringInstall(
+      String step, String path, String text) throws Exception {
     Files.delete(one.etc.resolve("b"));
     Manifest next = one.write("a", "2").collect();
     two.open(
@@ -209,7 +210,7 @@ class UndoneTest {
   }
 
   @Test
-  void aLastMomentChangeOfModeIsReported() throws Exception {
+  void reportsChmodMadeJustBeforeFileIsReplaced() throws Exception {
     two.open(
         what -> {
           try {
@@ -248,7 +249,7 @@ class UndoneTest {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
-    two.tree().reload();
+    two.tree().reloadService();
     assertThat(dir.resolve("reloaded")).exists();
     assertThatThrownBy(two::collect)
         .isInstanceOf(RefusedException.class)
@@ -280,12 +281,12 @@ class UndoneTest {
     Manifest next = one.write("a", "2").collect();
     two.applyVersion(8, next, one);
     if (!kind.equals("owner")) {
-      assertThatThrownBy(two.tree()::reload).isInstanceOf(EditsRefusedException.class);
+      assertThatThrownBy(two.tree()::reloadService).isInstanceOf(EditsRefusedException.class);
       two.tree().stage(8, next);
       two.tree().installVersion(8, next, Cause.CHECK_FAILED, false);
       assertThat(two.tree().displacedEdits()).singleElement().matches(DisplacedEdit::hasCopy);
     }
-    two.tree().reload();
+    two.tree().reloadService();
     assertThat(dir.resolve("reloaded")).exists();
   }
 }

@@ -169,7 +169,9 @@ class WithholdingTest {
     assertFileContent(tree.prepareLastScanForPublishing(base), "shop.pem", "new");
     assertFileContent(tree.prepareLastScanForPublishing(base), "run/status", "0");
     assertFileContent(tree.prepareForPublishing(base, false), "run/status", "2");
-    assertThat(tree.omittedPaths()).as("files write takes a closed file as it is").isEmpty();
+    assertThat(tree.pathsOmittedFromLastPublish())
+        .as("files write takes a closed file as it is")
+        .isEmpty();
   }
 
   @Test
@@ -177,7 +179,7 @@ class WithholdingTest {
     Manifest next = scanAfterMaxDelay(() -> StagedTree.deleteAll(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
-    assertThat(tree.read()).isEqualTo(base);
+    assertThat(tree.readCurrentManifest()).isEqualTo(base);
 
     settleAndScan();
     assertThat(tree.prepareLastScanForPublishing(base).byPath())
@@ -219,7 +221,7 @@ class WithholdingTest {
       settleAndScan();
       assertThat(tree.isSettled()).isTrue();
       assertThat(tree.prepareForPublishing(base, false)).isEqualTo(next);
-      assertThat(tree.omittedPaths()).isEqualTo(tree.withheldPaths());
+      assertThat(tree.pathsOmittedFromLastPublish()).isEqualTo(tree.withheldPaths());
     }
     advanceClock(MAX_DELAY.dividedBy(2));
     assertThat(tree.isScanDue()).isTrue();
@@ -236,14 +238,14 @@ class WithholdingTest {
     try (OutputStream log = Files.newOutputStream(host.etc.resolve("log"))) {
       log.write('l');
       tree.scan(ScanDepth.CHANGED_FILES);
-      assertThatThrownBy(tree::reload)
+      assertThatThrownBy(tree::reloadService)
           .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
           .hasMessageContaining(
               WithheldPath.describe(List.of(new WithheldPath("log", Cause.OPEN))));
 
       advanceClock(MAX_DELAY);
 
-      assertThatCode(tree::reload).doesNotThrowAnyException();
+      assertThatCode(tree::reloadService).doesNotThrowAnyException();
       assertThat(tree.isSettled()).isFalse();
     }
   }
@@ -287,11 +289,12 @@ class WithholdingTest {
     assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
             new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
-    assertThat(new FileSetExcludeRules(List.of("4913")).isVimProbe("ids/4913")).isFalse();
+    assertThat(new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTestFile("ids/4913"))
+        .isFalse();
   }
 
   @Test
-  void anUnusualNameSurvivesTheDeletionOfItsDirectory() throws Exception {
+  void fileWithUnreplicableNameSurvivesWhenVersionDeletesItsDirectory() throws Exception {
     runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
     StagedTree.deleteAll(other.etc.resolve("run"));
     Manifest next = other.collect();
@@ -309,7 +312,7 @@ class WithholdingTest {
 
   /** certbot holds its lock open for writing while it runs a deploy hook. */
   @Test
-  void ignoresTheLockOfCertbot() throws Exception {
+  void openCertbotLockFileDoesNotBlockPublishing() throws Exception {
     try (OutputStream lock = Files.newOutputStream(host.etc.resolve(".certbot.lock"))) {
       lock.flush();
       host.write("shop.pem", "new");
@@ -318,7 +321,7 @@ class WithholdingTest {
 
       assertFileContent(next, "shop.pem", "new");
       assertThat(next.byPath().keySet()).isEqualTo(base.byPath().keySet());
-      assertThat(tree.omittedPaths()).isEmpty();
+      assertThat(tree.pathsOmittedFromLastPublish()).isEmpty();
     }
   }
 }

@@ -46,7 +46,7 @@ public final class PoundCfgReader {
 
   /** A directive's keyword, its unquoted value, and its file and line for error messages. */
   private record Directive(String word, String value, String where) {
-    boolean isDirective(String other) {
+    boolean hasKeyword(String other) {
       return word.equalsIgnoreCase(other);
     }
 
@@ -80,11 +80,11 @@ public final class PoundCfgReader {
     List<Listener> listeners = new ArrayList<>();
     List<Service> globals = new ArrayList<>();
     for (Directive line = nextDirective(); line != null; line = nextDirective()) {
-      if (line.isDirective("Name")) {
+      if (line.hasKeyword("Name")) {
         name = line.value;
-      } else if (line.isDirective("ListenHTTP") || line.isDirective("ListenHTTPS")) {
+      } else if (line.hasKeyword("ListenHTTP") || line.hasKeyword("ListenHTTPS")) {
         listeners.add(parseListener());
-      } else if (line.isDirective("Service")) {
+      } else if (line.hasKeyword("Service")) {
         globals.add(parseService(line.value));
       }
     }
@@ -96,7 +96,7 @@ public final class PoundCfgReader {
     int port = 0;
     List<Service> services = new ArrayList<>();
     for (Directive line = nextLineInBlock("listener");
-        !line.isDirective("End");
+        !line.hasKeyword("End");
         line = nextLineInBlock("listener")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
@@ -115,7 +115,7 @@ public final class PoundCfgReader {
     Backend emergency = null;
     List<Backend> backends = new ArrayList<>();
     for (Directive line = nextLineInBlock("Service");
-        !line.isDirective("End");
+        !line.hasKeyword("End");
         line = nextLineInBlock("Service")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "session" -> {
@@ -140,7 +140,7 @@ public final class PoundCfgReader {
     String id = "";
     int ttl = 0;
     for (Directive line = nextLineInBlock("Session");
-        !line.isDirective("End");
+        !line.hasKeyword("End");
         line = nextLineInBlock("Session")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "type" -> type = parseSessionType(line);
@@ -173,7 +173,7 @@ public final class PoundCfgReader {
     int priority = Backend.DEFAULT_PRIORITY;
     boolean disabled = false;
     for (Directive line = nextLineInBlock("BackEnd");
-        !line.isDirective("End");
+        !line.hasKeyword("End");
         line = nextLineInBlock("BackEnd")) {
       switch (line.word.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
@@ -190,7 +190,7 @@ public final class PoundCfgReader {
   }
 
   private void skipBlock() throws PoundCfgException {
-    while (!nextLineInBlock("OrURLs").isDirective("End")) {
+    while (!nextLineInBlock("OrURLs").hasKeyword("End")) {
       // Discard the line, because URL patterns do not affect the session protocol.
     }
   }
@@ -220,11 +220,11 @@ public final class PoundCfgReader {
       if (text.isEmpty() || text.startsWith("#")) {
         continue;
       }
-      Directive line = split(text, where);
-      if (line.isDirective("Name")) {
+      Directive line = parseDirective(text, where);
+      if (line.hasKeyword("Name")) {
         return new Directive(line.word, parseFarmName(rawLine), where);
       }
-      if (!line.isDirective("Include")) {
+      if (!line.hasKeyword("Include")) {
         return line;
       }
       if (sources.size() == MAX_DEPTH) {
@@ -242,7 +242,7 @@ public final class PoundCfgReader {
     return line.stripLeading().substring("Name".length()).stripLeading();
   }
 
-  private static Directive split(String text, String where) {
+  private static Directive parseDirective(String text, String where) {
     int blank = 0;
     while (blank < text.length() && text.charAt(blank) != ' ' && text.charAt(blank) != '\t') {
       blank++;

@@ -150,7 +150,7 @@ public final class PoundSimulator implements Closeable {
    * @return the index of the chosen backend, or -1 if none is available
    */
   public int request(int listener, int service, byte[] key) {
-    return requireService(listener, service).request(key);
+    return requireService(listener, service).simulateClientRequest(key);
   }
 
   /** Refreshes an existing session. Returns false if the key has no session. */
@@ -176,7 +176,7 @@ public final class PoundSimulator implements Closeable {
 
   /** Deletes a backend's sessions, like {@code poundctl -f}, and returns their number. */
   public int flush(int listener, int service, int backend) {
-    return requireServiceWithBackend(listener, service, backend).flush(backend);
+    return requireServiceWithBackend(listener, service, backend).deleteSessionsOfBackend(backend);
   }
 
   /**
@@ -197,7 +197,7 @@ public final class PoundSimulator implements Closeable {
    * Existing sessions stay and no event is sent.
    */
   public void disable(int listener, int service, int backend, boolean disabled) {
-    requireServiceWithBackend(listener, service, backend).disable(backend, disabled);
+    requireServiceWithBackend(listener, service, backend).setBackendDisabled(backend, disabled);
   }
 
   /** Deletes the sessions whose TTL has expired, and returns their number. */

@@ -89,10 +89,10 @@ final class ServiceTable {
    *
    * @return the index of the chosen backend, or -1 if none is available
    */
-  synchronized int request(byte[] requestKey) {
+  synchronized int simulateClientRequest(byte[] requestKey) {
     byte[] key = truncateKey(requestKey);
     boolean sticky = config.type() != SimulatorSessionType.NONE && config.ttlSeconds() >= 0;
-    Entry entry = sticky ? refresh(key) : null;
+    Entry entry = sticky ? updateLastAccess(key) : null;
     if (entry != null) {
       return backendIndex(entry);
     }
@@ -112,17 +112,17 @@ final class ServiceTable {
       throw new IllegalArgumentException("the service has no Emergency");
     }
     byte[] key = truncateKey(responseKey);
-    if (refresh(key) == null) {
+    if (updateLastAccess(key) == null) {
       add(key, EMERGENCY, 0);
     }
   }
 
   /** Refreshes an existing session. Returns false if the key has no session. */
   synchronized boolean touch(byte[] key) {
-    return refresh(truncateKey(key)) != null;
+    return updateLastAccess(truncateKey(key)) != null;
   }
 
-  private @Nullable Entry refresh(byte[] key) {
+  private @Nullable Entry updateLastAccess(byte[] key) {
     Entry entry = sessions.find(key);
     if (entry == null) {
       return null;
@@ -138,11 +138,11 @@ final class ServiceTable {
   private int chooseBackend() {
     int total = 0;
     for (int b = 0; b < disabled.length; b++) {
-      total += weight(b);
+      total += effectiveBackendWeight(b);
     }
     int left = total == 0 ? 0 : random.nextInt(total);
     for (int b = 0; b < disabled.length; b++) {
-      left -= weight(b);
+      left -= effectiveBackendWeight(b);
       if (left < 0) {
         return b;
       }
@@ -150,7 +150,7 @@ final class ServiceTable {
     return -1;
   }
 
-  private int weight(int backend) {
+  private int effectiveBackendWeight(int backend) {
     boolean usable = !disabled[backend] && !dead[backend];
     return usable ? config.backends().get(backend).priority() : 0;
   }
@@ -165,14 +165,14 @@ final class ServiceTable {
   }
 
   /** Deletes a backend's sessions and returns their number. */
-  synchronized int flush(int backend) {
+  synchronized int deleteSessionsOfBackend(int backend) {
     return deleteAll(entry -> entry.backend == backend);
   }
 
   /** Marks a backend dead, deletes its sessions and returns their number. */
   synchronized int killBackend(int backend) {
     dead[backend] = true;
-    return flush(backend);
+    return deleteSessionsOfBackend(backend);
   }
 
   synchronized void reviveBackend(int backend) {
@@ -182,7 +182,7 @@ final class ServiceTable {
   /**
    * Disables or enables a backend for new sessions. Existing sessions stay and no event is sent.
    */
-  synchronized void disable(int backend, boolean value) {
+  synchronized void setBackendDisabled(int backend, boolean value) {
     disabled[backend] = value;
   }
 

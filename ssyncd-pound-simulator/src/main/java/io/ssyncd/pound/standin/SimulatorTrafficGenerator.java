@@ -81,6 +81,6 @@ final class SimulatorTrafficGenerator {
   private void request(long number) {
     long key = number % distinct;
     ServiceTable service = services.get((int) (key % services.size()));
-    service.request((prefix + key).getBytes(StandardCharsets.ISO_8859_1));
+    service.simulateClientRequest((prefix + key).getBytes(StandardCharsets.ISO_8859_1));
   }
 }

@@ -225,11 +225,11 @@ final class SyncServer implements Closeable {
     setStalled(false);
     selector.wakeup();
     if (Thread.currentThread() != thread) {
-      join();
+      awaitReceivingThread();
     }
   }
 
-  private void join() {
+  private void awaitReceivingThread() {
     try {
       thread.join();
     } catch (InterruptedException e) {

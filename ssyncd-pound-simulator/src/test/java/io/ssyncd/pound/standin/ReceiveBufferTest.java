@@ -78,7 +78,7 @@ class ReceiveBufferTest {
 
   @ParameterizedTest
   @ValueSource(ints = {5, 6, 20, 30, 42})
-  void crashesOnPartialFrameWithLengthFive(int at) {
+  void crashesOnPartialFrameWhoseLengthFieldIsTooSmall(int at) {
     byte[] frame = withByte(WRITE, 3, 5);
 
     assertThatThrownBy(() -> appendAndParse(Arrays.copyOf(frame, at)))

@@ -142,11 +142,11 @@ public final class AtomixLog implements ReplicatedLog {
     }
     LocalRaftMember member = localMember;
     if (member == null) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     return member
         .proposals
-        .submit(PendingOperation.proposal(entry, tuning.proposalTimeout()))
+        .submit(PendingOperation.forProposal(entry, tuning.proposalTimeout()))
         .thenApply(done -> new Committed(done.index(), Outcome.ofCode(done.result()[0] & 0xff)));
   }
 
@@ -154,14 +154,14 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Long> barrier() {
     LocalRaftMember member = localMember;
     if (member == null) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
     // paper.
     return member
         .proposals
-        .submit(PendingOperation.readBarrier(tuning.proposalTimeout()))
+        .submit(PendingOperation.forReadBarrier(tuning.proposalTimeout()))
         .thenCompose(
             done ->
                 member
@@ -190,7 +190,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> snapshot() {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     return member.raftServer.takeSnapshot(
         () -> {
@@ -203,7 +203,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> transfer(String successor) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     if (!member.isMember(successor)) {
       return CompletableFuture.failedFuture(
@@ -215,7 +215,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public boolean wasElectedAfterTimeout() {
     LocalRaftMember member = localMember;
-    return member != null && !member.raftServer.wasTakeoverRequested();
+    return member != null && !member.raftServer.wasLeadershipTakeoverRequestedRecently();
   }
 
   @Override
@@ -237,7 +237,7 @@ public final class AtomixLog implements ReplicatedLog {
       BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     try {
       byte[] checked = change.get().encode();
@@ -358,7 +358,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<byte[]> ask(String other, byte[] request) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return notRunningFailure();
+      return failBecauseNotRunning();
     }
     if (other.equals(config.member()) || !member.isMember(other)) {
       return CompletableFuture.failedFuture(
@@ -402,7 +402,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
-  private static <T> CompletableFuture<T> notRunningFailure() {
+  private static <T> CompletableFuture<T> failBecauseNotRunning() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
   }

@@ -89,7 +89,7 @@ final class ClusterBootstrap {
    * Returns why this member cannot join its cluster yet, or null if it has joined or no peer has
    * responded.
    */
-  @Nullable String waitReason() {
+  @Nullable String reasonNotJoinedYet() {
     return joined ? null : waitReason;
   }
 

@@ -75,7 +75,7 @@ final class EmbeddedRaftServer {
 
   private final ServerContext context;
   private final Ledgers ledgers;
-  private final GuardedLogWriter.Guards guards;
+  private final GuardedLogWriter.WriteCollaborators guards;
   private final ServerThread thread;
   private final SnapshotTaker snapshots;
   private final JoinState joinState;
@@ -112,7 +112,7 @@ final class EmbeddedRaftServer {
       Membership membership,
       LastContactTracker lastContact,
       Ledgers ledgers,
-      GuardedLogWriter.Guards guards,
+      GuardedLogWriter.WriteCollaborators guards,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
       Consumer<RaftView> onViewChanged) {}
@@ -188,7 +188,11 @@ final class EmbeddedRaftServer {
         new MemberChangeValidator(config, membership, reconfiguration, dependencies.lastContact());
     snapshots =
         new SnapshotTaker(
-            context, dependencies.type().replica(), files, tuning.compactBytes(), guards.halt());
+            context,
+            dependencies.type().stateMachineAdapter(),
+            files,
+            tuning.compactBytes(),
+            guards.halt());
     stateReader =
         new RaftStateReader(
             context, () -> started && !joinState.hasJoined(), snapshots::lastOwnSnapshotIndex);
@@ -202,7 +206,7 @@ final class EmbeddedRaftServer {
                 eligibility.mayStandForElection()
                     && dependencies.transport().membershipRejection() == null);
     CommitCheck commits =
-        new CommitCheck(context, dependencies.lastContact(), eligibility.leaderAppender());
+        new CommitCheck(context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
     CheckQuorum quorum =
         new CheckQuorum(
             context,
@@ -223,7 +227,7 @@ final class EmbeddedRaftServer {
                 () -> LeaderLogReader.advanceTowardsLogEnd(context))
             .add("take snapshots", snapshots::tick)
             .add("apply membership changes", reconfiguration::tick)
-            .add("record acknowledged entries", this::recordAcknowledgedIndex);
+            .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
   }
 
   /**
@@ -290,7 +294,7 @@ final class EmbeddedRaftServer {
     return eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
   }
 
-  private void recordAcknowledgedIndex() {
+  private void storeAcknowledgedIndexIfFsyncDisabled() {
     try {
       guards.ledger().recordIfSyncDisabled();
     } catch (IOException e) {
@@ -351,7 +355,7 @@ final class EmbeddedRaftServer {
    * Returns whether {@link #takeOverLeadership} was called recently enough to have caused the
    * latest election.
    */
-  boolean wasTakeoverRequested() {
+  boolean wasLeadershipTakeoverRequestedRecently() {
     return System.nanoTime() - takeoverRequestedNanos < TAKEOVER_REQUEST_WINDOW.toNanos();
   }
 
@@ -376,14 +380,16 @@ final class EmbeddedRaftServer {
                     .runStep("the periodic tasks", this::stopPeriodicTasks)
                     .runStep("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
         timeout);
-    shutdown.runStep("the cluster view", () -> onViewChanged.accept(view)).finish();
+    shutdown
+        .runStep("the cluster view", () -> onViewChanged.accept(view))
+        .logAndReturnFirstFailure();
   }
 
   /** Closes the files immediately, without an orderly transition to the inactive Raft role. */
   void abort(Duration timeout) {
     ShutdownSequence shutdown = new ShutdownSequence("the Raft server of " + name);
     shutDownOnRaftThread(shutdown, () -> closeFiles(shutdown), timeout);
-    shutdown.finish();
+    shutdown.logAndReturnFirstFailure();
   }
 
   private void shutDownOnRaftThread(

@@ -70,7 +70,7 @@ final class ForceNewCluster {
           serializer.encode(
               new Configuration(
                   index, raft.term(), now.toEpochMilli(), new ArrayList<>(List.of(voter))));
-      ConfigurationFile.replace(config.directory(), singleMemberConfiguration);
+      ConfigurationFile.overwriteFileAndBackup(config.directory(), singleMemberConfiguration);
       ChecksummedFile catchUpFile =
           new ChecksummedFile(config.directory(), LostLogGuard.FILE, LostLogGuard.MAX_BYTES);
       boolean wasVoter =

@@ -161,7 +161,8 @@ final class LocalRaftMember {
                 membership,
                 lastContact,
                 ledgers,
-                new GuardedLogWriter.Guards(preallocator, logEnd, ledger, syncer, counters, halt),
+                new GuardedLogWriter.WriteCollaborators(
+                    preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
                 this::onViewChanged));
@@ -269,7 +270,7 @@ final class LocalRaftMember {
     }
     String refused = transport.membershipRejection();
     if (refused == null || raftServer.view().leader() != null) {
-      return clusterBootstrap.waitReason();
+      return clusterBootstrap.reasonNotJoinedYet();
     }
     if (transport.isClusterDissolved()) {
       return refused
@@ -362,15 +363,15 @@ final class LocalRaftMember {
    * free for reuse, even if another thread started the shutdown after a fatal error.
    */
   void stop(String reason) {
-    stopOnce(reason, () -> raftServer.stop(STOP_TIMEOUT));
+    stopUnlessAlreadyStopped(reason, () -> raftServer.stop(STOP_TIMEOUT));
   }
 
   /** Like {@link #stop}, but aborts the Raft server instead of shutting it down cleanly. */
   void abort(String reason) {
-    stopOnce(reason, () -> raftServer.abort(STOP_TIMEOUT));
+    stopUnlessAlreadyStopped(reason, () -> raftServer.abort(STOP_TIMEOUT));
   }
 
-  private void stopOnce(String reason, Runnable stopServer) {
+  private void stopUnlessAlreadyStopped(String reason, Runnable stopServer) {
     synchronized (stopped) {
       if (stopped.compareAndSet(false, true)) {
         stopComponents(reason, stopServer);
@@ -392,7 +393,7 @@ final class LocalRaftMember {
             .runStep("the disk sync thread", syncThread::shutdown)
             .runStep("the vote and acknowledgement files", ledgers::close)
             .runStep("the listener thread", listenerThread::shutdown)
-            .finish();
+            .logAndReturnFirstFailure();
     log.info("{} stopped: {}.", config.member(), reason);
   }
 

@@ -98,7 +98,7 @@ final class RaftMemberFactory {
       if (measurement.state() == FreeSpace.State.BELOW_MINIMUM) {
         throw new LogRefusedException(
             "Cannot start because "
-                + space.describe(measurement.bytes())
+                + space.describeFreeAndRequiredSpace(measurement.bytes())
                 + ". Free some disk space or lower cluster.min-free, then start ssyncd again.");
       }
     } catch (IOException e) {

@@ -64,7 +64,7 @@ public final class ServerContext extends RaftContext {
       PrimitiveTypeRegistry types,
       ThreadContextFactory threads,
       VoteLedger votes,
-      GuardedLogWriter.Guards guards) {
+      GuardedLogWriter.WriteCollaborators guards) {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.halt();

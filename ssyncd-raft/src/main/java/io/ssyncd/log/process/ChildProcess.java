@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A program that {@link ProcessLauncher} started. Closing it kills the program unless {@link
- * #release} was called, so a try-with-resources block leaves nothing running when it fails.
+ * #leaveRunning} was called, so a try-with-resources block leaves nothing running when it fails.
  * Thread-safe.
  */
 public final class ChildProcess implements AutoCloseable {
@@ -20,7 +20,7 @@ public final class ChildProcess implements AutoCloseable {
   private final @Nullable ProcessTracker tracker;
 
   /**
-   * Implements the kill timeout. Completes normally when {@link #release} is called, and
+   * Implements the kill timeout. Completes normally when {@link #leaveRunning} is called, and
    * exceptionally if the timeout expires first.
    */
   private final CompletableFuture<Boolean> watchdog = new CompletableFuture<>();
@@ -92,7 +92,7 @@ public final class ChildProcess implements AutoCloseable {
    * Cancels the kill timeout, and prevents {@link #close} from killing the program or its
    * descendants.
    */
-  public void release() {
+  public void leaveRunning() {
     released = true;
     watchdog.complete(true);
   }
@@ -100,7 +100,7 @@ public final class ChildProcess implements AutoCloseable {
   @Override
   public void close() {
     if (!released) {
-      release();
+      leaveRunning();
       boolean unused = kill();
     }
   }

@@ -25,7 +25,7 @@ public final class ProcessLauncher {
   }
 
   /** Runs the program in {@code /}, so that it does not keep another file system busy. */
-  public ProcessLauncher inRootDirectory() {
+  public ProcessLauncher runInRootDirectory() {
     builder.directory(new File("/"));
     return this;
   }
@@ -46,12 +46,12 @@ public final class ProcessLauncher {
   }
 
   /** Runs the program in the C locale, so that callers can parse its untranslated messages. */
-  public ProcessLauncher inCLocale() {
+  public ProcessLauncher useCLocale() {
     return withEnvironmentVariable("LC_ALL", "C");
   }
 
   /** Connects standard input to {@code /dev/null}. */
-  public ProcessLauncher withoutInput() {
+  public ProcessLauncher readInputFromDevNull() {
     builder.redirectInput(new File("/dev/null"));
     return this;
   }

@@ -79,7 +79,7 @@ public final class Authority {
             "ku:critical=keyCertSign,cRLSign",
             "-ext",
             "san=uri:" + MemberName.authorityUri(cluster));
-    write(directory, CERTIFICATE, KEY, generated);
+    writeCertificateAndKeyFiles(directory, CERTIFICATE, KEY, generated);
     return new Authority(cluster, generated.certificate, generated.key);
   }
 
@@ -173,7 +173,7 @@ public final class Authority {
             "eku=serverAuth,clientAuth",
             "-ext",
             "san=uri:" + new MemberName(cluster, member).uri());
-    write(directory, name, keyName, generated);
+    writeCertificateAndKeyFiles(directory, name, keyName, generated);
   }
 
   private record CertificateAndKey(X509Certificate certificate, PrivateKey key) {}
@@ -220,19 +220,19 @@ public final class Authority {
     Files.delete(directory);
   }
 
-  private static void write(
+  private static void writeCertificateAndKeyFiles(
       Path directory, String name, String keyName, CertificateAndKey generated) throws IOException {
     if (!Files.isDirectory(directory)) {
       Files.createDirectories(
           directory,
           PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
-    create(
+    createFileWithMode(
         directory.resolve(keyName),
         PRIVATE_MODE,
         Pem.encode("PRIVATE KEY", generated.key.getEncoded()));
     try {
-      create(
+      createFileWithMode(
           directory.resolve(name),
           PUBLIC_MODE,
           Pem.encode("CERTIFICATE", generated.certificate.getEncoded()));
@@ -241,7 +241,7 @@ public final class Authority {
     }
   }
 
-  private static void create(Path file, String mode, String text) throws IOException {
+  private static void createFileWithMode(Path file, String mode, String text) throws IOException {
     var permissions = PosixFilePermissions.fromString(mode);
     try (var channel =
         Files.newByteChannel(

@@ -92,12 +92,12 @@ public final class LocalClearApplier implements TableListener {
    * Returns whether the startup read barrier has completed, so that a new clear command will be
    * applied to the local kernel.
    */
-  public boolean isReady() {
+  public boolean isStartupBarrierComplete() {
     return startupBarrierIndex != Long.MAX_VALUE;
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */
-  public CompletableFuture<SortedMap<Scope, Integer>> latestResult() {
+  public CompletableFuture<SortedMap<Scope, Integer>> latestClearCounts() {
     return latestResult.copy();
   }
 

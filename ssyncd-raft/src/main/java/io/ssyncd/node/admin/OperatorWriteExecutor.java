@@ -132,7 +132,7 @@ public final class OperatorWriteExecutor {
         && coversFullPromotion(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
-    return reportBuilder.finish(wrote);
+    return reportBuilder.buildFinalReport(wrote);
   }
 
   /**
@@ -230,7 +230,7 @@ public final class OperatorWriteExecutor {
     CancellableTask<List<ScopeReport>> write =
         local.writer().write(order, FeedWriter.Purpose.OPERATOR);
     try {
-      reportBuilder.add(write.result().get());
+      reportBuilder.addScopeReports(write.result().get());
       return true;
     } catch (ExecutionException e) {
       String text = FailureCause.messageOf(FailureCause.unwrap(e));

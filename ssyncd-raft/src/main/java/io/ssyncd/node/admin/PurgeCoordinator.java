@@ -166,26 +166,26 @@ public final class PurgeCoordinator {
     for (long i = 1; i < steps; i++) {
       commitPadding(step);
     }
-    return commitLastPadding(step);
+    return commitFinalPurgeEntry(step);
   }
 
   private void commitDeletes(BatchBuilder step)
       throws LogUnavailableException, InterruptedException {
-    commitAndClear(step, step.encodePurge(0, /* last= */ false));
+    commitEntryAndResetBatch(step, step.encodePurge(0, /* last= */ false));
   }
 
   private void commitPadding(BatchBuilder step)
       throws LogUnavailableException, InterruptedException {
-    commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ false));
+    commitEntryAndResetBatch(step, step.encodePurge(PADDING_BYTES, /* last= */ false));
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
-  private long commitLastPadding(BatchBuilder step)
+  private long commitFinalPurgeEntry(BatchBuilder step)
       throws LogUnavailableException, InterruptedException {
-    return commitAndClear(step, step.encodePurge(PADDING_BYTES, /* last= */ true));
+    return commitEntryAndResetBatch(step, step.encodePurge(PADDING_BYTES, /* last= */ true));
   }
 
-  private long commitAndClear(BatchBuilder step, byte[] entry)
+  private long commitEntryAndResetBatch(BatchBuilder step, byte[] entry)
       throws LogUnavailableException, InterruptedException {
     step.clear();
     return proposer.commit(entry, COMMIT_TIMEOUT).index();

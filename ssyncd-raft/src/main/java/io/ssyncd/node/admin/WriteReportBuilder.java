@@ -73,28 +73,28 @@ final class WriteReportBuilder {
               + " and has had no quorum since it started");
       return false;
     }
-    if (isBehind()) {
+    if (isReplicaOlderThanBeforeRestart()) {
       addError(
           "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
               + ", but had reached entry "
-              + freshness.index()
+              + freshness.lastUpToDateIndex()
               + " before the restart; the remaining entries are applied when the quorum returns");
     }
     return true;
   }
 
-  private boolean isBehind() {
-    return table.appliedIndex() < freshness.index();
+  private boolean isReplicaOlderThanBeforeRestart() {
+    return table.appliedIndex() < freshness.lastUpToDateIndex();
   }
 
   private long replicaAgeMs() {
     long known = freshness.ageMs();
-    long snapshotAtMs = isBehind() ? raft.figures().snapshotAtMs() : 0;
+    long snapshotAtMs = isReplicaOlderThanBeforeRestart() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 
-  void add(List<ScopeReport> more) {
+  void addScopeReports(List<ScopeReport> more) {
     reports.addAll(more);
   }
 
@@ -129,7 +129,7 @@ final class WriteReportBuilder {
    *
    * @param wrote whether any sink was written, or inspected in a dry run
    */
-  WriteReport finish(boolean wrote) {
+  WriteReport buildFinalReport(boolean wrote) {
     if (table.epoch() != epoch) {
       notes.add(
           "A leader took over during this write (new leader epoch "

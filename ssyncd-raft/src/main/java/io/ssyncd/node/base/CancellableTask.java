@@ -100,7 +100,7 @@ public final class CancellableTask<T> implements Runnable {
       }
       completion.complete(value);
     } catch (Exception | Error e) {
-      completion.completeExceptionally(translateTimeout(e));
+      completion.completeExceptionally(convertInterruptToTimeoutIfTimedOut(e));
     }
   }
 
@@ -120,7 +120,7 @@ public final class CancellableTask<T> implements Runnable {
     boolean unused = Thread.interrupted();
   }
 
-  private synchronized Throwable translateTimeout(Throwable e) {
+  private synchronized Throwable convertInterruptToTimeoutIfTimedOut(Throwable e) {
     return timeoutReason != null && e instanceof InterruptedException
         ? new TimeoutException(timeoutReason + ": " + FailureCause.messageOf(e))
         : e;

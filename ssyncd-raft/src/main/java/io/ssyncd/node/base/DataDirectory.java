@@ -70,7 +70,7 @@ public final class DataDirectory implements AutoCloseable {
    */
   public static DataDirectory open(Path directory, String cluster, String member, boolean renamed)
       throws LogRefusedException {
-    prepare(directory);
+    ensureWritableDirectory(directory);
     DataDirectory opened = lock(directory);
     try {
       opened.verifyIdentity(cluster, member, renamed);
@@ -87,7 +87,7 @@ public final class DataDirectory implements AutoCloseable {
     }
   }
 
-  private static void prepare(Path directory) throws LogRefusedException {
+  private static void ensureWritableDirectory(Path directory) throws LogRefusedException {
     if (Files.exists(directory) && !Files.isDirectory(directory)) {
       throw new LogRefusedException(
           "The data directory "

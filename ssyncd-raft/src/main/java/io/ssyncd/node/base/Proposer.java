@@ -29,7 +29,7 @@ public final class Proposer implements AutoCloseable {
 
   /** Blocks log entries that some member's software version could not apply. */
   @FunctionalInterface
-  public interface Gate {
+  public interface EntryCompatibilityCheck {
     /**
      * Checks that every member can apply the entry.
      *
@@ -43,14 +43,18 @@ public final class Proposer implements AutoCloseable {
 
   private final ReplicatedLog raft;
   private final SessionTable table;
-  private final Gate gate;
+  private final EntryCompatibilityCheck gate;
   private final NodeLoop timer;
   private final NodeTuning tuning;
   private final Set<PendingProposal> pendingProposals = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
   public Proposer(
-      ReplicatedLog raft, SessionTable table, Gate gate, NodeLoop timer, NodeTuning tuning) {
+      ReplicatedLog raft,
+      SessionTable table,
+      EntryCompatibilityCheck gate,
+      NodeLoop timer,
+      NodeTuning tuning) {
     this.raft = raft;
     this.table = table;
     this.gate = gate;

@@ -64,7 +64,7 @@ public final class ReplicaFreshness {
   }
 
   /** Returns the applied log index when the replica was last up to date, or 0 if it never was. */
-  public long index() {
+  public long lastUpToDateIndex() {
     return index;
   }
 }

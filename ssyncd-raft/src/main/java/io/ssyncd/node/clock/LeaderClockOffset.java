@@ -81,7 +81,7 @@ public final class LeaderClockOffset {
    * Returns how far the clock that timestamped the kernel records is ahead of this host's clock, in
    * milliseconds.
    */
-  public long aheadMs() {
+  public long leaderClockAheadMs() {
     return aheadMs;
   }
 

@@ -51,7 +51,7 @@ public final class TimestampRebase {
 
   /** Returns the replicated state with timestamps converted to this host's clock. */
   public TableView localTimeView() {
-    return new LocalTimeTableView(table, clock::aheadMs);
+    return new LocalTimeTableView(table, clock::leaderClockAheadMs);
   }
 
   /**
@@ -59,7 +59,7 @@ public final class TimestampRebase {
    * clock the reference from now on.
    */
   public boolean adoptLocalClockIfInSync() {
-    boolean same = clock.aheadMs() == 0;
+    boolean same = clock.leaderClockAheadMs() == 0;
     if (same) {
       clock.switchToLocalClock();
     }
@@ -70,12 +70,12 @@ public final class TimestampRebase {
    * Starts the timestamp conversion unless it is running. The future completes on the node thread
    * when the records are committed or the term ends.
    */
-  public CompletableFuture<Void> begin() {
+  public CompletableFuture<Void> startTimestampConversion() {
     CompletableFuture<Void> done = currentRun;
     if (done == null || done.isDone()) {
       done = new CompletableFuture<>();
       currentRun = done;
-      long ahead = clock.aheadMs();
+      long ahead = clock.leaderClockAheadMs();
       List<SessionRecord> records =
           table.counts().keySet().stream()
               .filter(scope -> !scope.kind().isProxy())

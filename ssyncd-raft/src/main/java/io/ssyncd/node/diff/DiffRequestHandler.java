@@ -54,7 +54,7 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.Prepare) {
-      return statusResponse(tables.prepare(request.request()) ? OK : BUSY);
+      return statusResponse(tables.tryRegisterComparison(request.request()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.Done) {
       tables.drop(request.request());
@@ -86,7 +86,7 @@ final class DiffRequestHandler {
       throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.index());
-    to.writeUTF(truncate(table.metadata()));
+    to.writeUTF(truncate(table.nonRecordStateDescription()));
     int end = Math.min(scopes.size(), Math.max(0, after) + 500);
     to.writeBoolean(end < scopes.size());
     to.writeShort(Math.max(0, end - after));

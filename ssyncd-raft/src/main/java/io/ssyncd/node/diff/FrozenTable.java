@@ -26,7 +26,7 @@ final class FrozenTable {
     return copy.index();
   }
 
-  String metadata() {
+  String nonRecordStateDescription() {
     return metadata;
   }
 

@@ -37,7 +37,7 @@ final class FrozenTableRegistry implements TableListener {
    * Registers a comparison, so that the state is copied when its marker entry is applied. Returns
    * false if too many are registered.
    */
-  synchronized boolean prepare(UUID request) {
+  synchronized boolean tryRegisterComparison(UUID request) {
     dropExpired();
     if (!comparisons.containsKey(request) && comparisons.size() == MAX_COMPARISONS) {
       return false;

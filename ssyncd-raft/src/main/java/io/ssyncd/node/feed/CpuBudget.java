@@ -43,7 +43,7 @@ final class CpuBudget {
   }
 
   /** Returns the CPU limit as a fraction of one core. */
-  double limit() {
+  double limitAsFractionOfCore() {
     return percent / 100.0;
   }
 

@@ -109,7 +109,7 @@ public final class FeedReadiness {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : deliberateLimitation(
+              : createDeliberatelyLimitedReadiness(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
@@ -122,9 +122,9 @@ public final class FeedReadiness {
     if (host.isProblem()) {
       explainedFailures = local.health().status().failures();
     }
-    Readiness lastWrite = lastWriteReadiness();
+    Readiness lastWrite = computeReadinessFromLastWrite();
     return host.worseOf(host.deliberate() ? lastWrite.asDeliberate() : lastWrite)
-        .worseOf(backlogReadiness(setup, records, nowNanos));
+        .worseOf(computeReadinessFromBacklog(setup, records, nowNanos));
   }
 
   /** Returns whether a client has used the proxy in the last two seconds. Thread-safe. */
@@ -151,7 +151,7 @@ public final class FeedReadiness {
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!setup.vipFollowsLeader()) {
-        setup.marker().set();
+        setup.marker().markProxiesRunOnStandby();
       }
     }
   }
@@ -170,7 +170,8 @@ public final class FeedReadiness {
         setup.leads()
             || failed
             || ranOnStandby
-            || (setup.standbySyncEnabled() && (setup.vipFollowsLeader() || setup.marker().isSet()));
+            || (setup.standbySyncEnabled()
+                && (setup.vipFollowsLeader() || setup.marker().doProxiesRunOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isUnreachable()
         ? Readiness.unavailable(
@@ -198,7 +199,7 @@ public final class FeedReadiness {
             "Pound would refuse the replicated sessions (" + unprepared.code() + ")");
   }
 
-  private Readiness lastWriteReadiness() {
+  private Readiness computeReadinessFromLastWrite() {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
@@ -212,7 +213,7 @@ public final class FeedReadiness {
     return rejected == null ? Readiness.READY : Readiness.notReady(rejected);
   }
 
-  private Readiness backlogReadiness(Setup setup, long records, long nowNanos) {
+  private Readiness computeReadinessFromBacklog(Setup setup, long records, long nowNanos) {
     SinkBacklog backlog = local.backlog();
     if (!setup.caughtUp()) {
       return Readiness.catchingUp(
@@ -222,14 +223,14 @@ public final class FeedReadiness {
       backlog.onContentsLost();
       return records == 0
           ? Readiness.READY
-          : deliberateLimitation(
+          : createDeliberatelyLimitedReadiness(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               records);
     }
     if (local.sink().isUnwritten() && !backlog.isWriting()) {
       backlog.onContentsLost();
-    } else if (setup.leads() && !local.health().isUnfinished()) {
+    } else if (setup.leads() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
@@ -239,7 +240,7 @@ public final class FeedReadiness {
     return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
-  private Readiness deliberateLimitation(Impact impact, String reason, long records) {
+  private Readiness createDeliberatelyLimitedReadiness(Impact impact, String reason, long records) {
     Duration estimate =
         impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
     return new Readiness(impact, reason, records, estimate, true);

@@ -64,7 +64,7 @@ public final class FeedSink {
    * Returns how many replicated records belong in this sink, given the record count of each farm,
    * table and map.
    */
-  public long countAccepted(Map<Scope, Integer> counts) {
+  public long countRecordsBelongingInSink(Map<Scope, Integer> counts) {
     return counts.entrySet().stream()
         .filter(each -> accepts(each.getKey()))
         .mapToLong(Map.Entry::getValue)
@@ -106,10 +106,10 @@ public final class FeedSink {
    * Describes how many records are missing, or returns null unless a write is running or failed.
    */
   @Nullable String describeMissingRecords(TableView table) {
-    if (!health.isUnfinished()) {
+    if (!health.isPromotionWriteRunningOrLastWriteFailed()) {
       return null;
     }
-    long all = countAccepted(table.counts());
+    long all = countRecordsBelongingInSink(table.counts());
     OptionalLong left = endpoint.query(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
     return feed + " is missing " + count + " records";

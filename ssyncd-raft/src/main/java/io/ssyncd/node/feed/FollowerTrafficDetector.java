@@ -57,7 +57,7 @@ public final class FollowerTrafficDetector {
     for (LocalFeed local : feeds) {
       TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
       if (its != null && its.windows() >= WINDOWS) {
-        (local.standby().isForwarding() ? merged : lost).add(local.feed().name());
+        (local.standbyController().isForwarding() ? merged : lost).add(local.feed().name());
       }
     }
     warning =
@@ -78,7 +78,7 @@ public final class FollowerTrafficDetector {
     // A source that can forward a follower's sessions lets standby sync write to its proxy even
     // during client traffic. For such a source, count only the events that clients cause, so that
     // ssyncd's own writes are not mistaken for traffic.
-    boolean standby = local.standby().isSupported();
+    boolean standby = local.standbyController().canForwardToLeader();
     long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     TrafficSample before = samples.get(local.feed());
     TrafficSample now = new TrafficSample(events, 0);

@@ -102,7 +102,7 @@ public final class LeaderFeed {
             local.feed().kind().isProxy() ? table : LocalTimeTableView.ofLeader(table),
             FeedIntake.MAX_KEYS,
             local.counters(),
-            ingest::wake,
+            ingest::onChangesQueued,
             () -> loop.execute(this::onProxyRestarted),
             ingest::doAllMembersSupportLabels);
     this.rebase = rebase;
@@ -114,7 +114,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::isWritten);
-    intake.setUncommittedRecordHandler(local.standby()::requeue);
+    intake.setUncommittedRecordHandler(local.standbyController()::requeue);
     ingest.add(intake);
   }
 
@@ -230,7 +230,7 @@ public final class LeaderFeed {
     rebasingTimestamps = true;
     var unused =
         rebase
-            .begin()
+            .startTimestampConversion()
             .thenRun(
                 () -> {
                   rebasingTimestamps = false;

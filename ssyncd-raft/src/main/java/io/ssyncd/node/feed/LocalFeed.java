@@ -116,7 +116,7 @@ public final class LocalFeed {
     return backlog;
   }
 
-  public SourceStandbyController standby() {
+  public SourceStandbyController standbyController() {
     return standby;
   }
 
@@ -138,7 +138,7 @@ public final class LocalFeed {
     return queryEndpoint(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
 
-  public Map<String, Boolean> optionalParts() {
+  public Map<String, Boolean> optionalHostFeatures() {
     return queryEndpoint(Endpoint::optionalParts, Map.of());
   }
 

@@ -133,7 +133,7 @@ public final class LocalFeedRegistry implements HostRecords {
     List.copyOf(live.values()).stream()
         .filter(local -> shouldReopen.test(local.feed()))
         .forEach(this::close);
-    reconcile();
+    openStartedAndCloseStoppedFeeds();
   }
 
   /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
@@ -225,7 +225,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** Opens the endpoints of newly started feeds and closes those of stopped feeds. */
-  public void reconcile() {
+  public void openStartedAndCloseStoppedFeeds() {
     if (closed) {
       return;
     }
@@ -243,11 +243,11 @@ public final class LocalFeedRegistry implements HostRecords {
         opened.add(local);
       }
     }
-    publish(live);
+    publishFeedsToOtherThreads(live);
     opened.forEach(listener::onOpened);
   }
 
-  private void publish(Map<Feed, LocalFeed> feeds) {
+  private void publishFeedsToOtherThreads(Map<Feed, LocalFeed> feeds) {
     publishedFeeds = List.copyOf(feeds.values());
     byFeed = Map.copyOf(feeds);
   }
@@ -255,7 +255,7 @@ public final class LocalFeedRegistry implements HostRecords {
   /** Retries the endpoints that failed to open. */
   public void retryFailedOpens() {
     live.values().removeIf(local -> !local.isOpen());
-    reconcile();
+    openStartedAndCloseStoppedFeeds();
   }
 
   private SortedSet<Feed> wantedFeeds() {
@@ -332,7 +332,7 @@ public final class LocalFeedRegistry implements HostRecords {
               loop.execute(
                   () -> {
                     closing.remove(local.feed());
-                    reconcile();
+                    openStartedAndCloseStoppedFeeds();
                   });
             });
   }
@@ -345,7 +345,7 @@ public final class LocalFeedRegistry implements HostRecords {
   public CompletableFuture<Void> closeAll() {
     closed = true;
     List.copyOf(live.values()).forEach(this::close);
-    publish(Map.of());
+    publishFeedsToOtherThreads(Map.of());
     return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
   }
 

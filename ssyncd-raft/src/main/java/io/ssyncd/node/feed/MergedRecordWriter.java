@@ -66,7 +66,7 @@ final class MergedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standby().setUnwrittenMergeCounter(this::countUnwrittenRecords);
+    local.standbyController().setUnwrittenMergeCounter(this::countUnwrittenRecords);
   }
 
   /**
@@ -125,7 +125,7 @@ final class MergedRecordWriter {
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()
-        && !local.standby().isVipKnown()
+        && !local.standbyController().isVipKnown()
         && !isFull()
         && !throttle.allowsWrite(local.source().clientChangeCount(), System.nanoTime());
   }

@@ -95,7 +95,7 @@ final class SinkBacklog {
   }
 
   /** Records that a snapshot replaced the replicated state, so any record may have changed. */
-  synchronized void onTableReplaced() {
+  synchronized void onStateReplacedBySnapshot() {
     changes += Integer.MAX_VALUE;
   }
 
@@ -162,7 +162,7 @@ final class SinkBacklog {
    * Returns whether enough changes are pending that a write should start early, before they would
    * delay a failover too long.
    */
-  synchronized boolean isGrowingLarge() {
+  synchronized boolean shouldStartWriteEarly() {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
   }
 

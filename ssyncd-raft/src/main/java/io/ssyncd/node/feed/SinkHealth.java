@@ -249,7 +249,7 @@ public final class SinkHealth {
   }
 
   /** Returns whether a promotion write is running or the last write failed. */
-  synchronized boolean isUnfinished() {
+  synchronized boolean isPromotionWriteRunningOrLastWriteFailed() {
     return state == SinkState.WRITING || state == SinkState.FAILED;
   }
 

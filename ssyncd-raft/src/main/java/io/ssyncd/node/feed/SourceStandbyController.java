@@ -172,7 +172,7 @@ public final class SourceStandbyController {
    * Returns whether the source can forward local records to the leader while this member is not
    * ingesting.
    */
-  boolean isSupported() {
+  boolean canForwardToLeader() {
     return queue != null;
   }
 

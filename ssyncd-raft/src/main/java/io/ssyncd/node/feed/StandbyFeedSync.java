@@ -79,7 +79,7 @@ final class StandbyFeedSync {
     return local.feed();
   }
 
-  LocalFeed local() {
+  LocalFeed localFeed() {
     return local;
   }
 
@@ -126,7 +126,8 @@ final class StandbyFeedSync {
     // dump.
     fullSyncNeeded |=
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
-    boolean due = nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().isGrowingLarge());
+    boolean due =
+        nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().shouldStartWriteEarly());
     return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
   }
 

@@ -32,7 +32,7 @@ public final class StandbyProxyMarker {
     this.set = Files.exists(file);
   }
 
-  boolean isSet() {
+  boolean doProxiesRunOnStandby() {
     return set;
   }
 
@@ -40,7 +40,7 @@ public final class StandbyProxyMarker {
    * Records that this host runs its proxies as a standby, and writes the marker file
    * asynchronously. Called on the node thread.
    */
-  void set() {
+  void markProxiesRunOnStandby() {
     if (!set) {
       set = true;
       writer.execute(this::write);

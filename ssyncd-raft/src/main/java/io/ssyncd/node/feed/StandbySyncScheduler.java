@@ -144,11 +144,11 @@ public final class StandbySyncScheduler implements TableListener {
       }
       return;
     }
-    reconcile();
+    updateSynchronisedFeeds();
     for (StandbyFeedSync feed : feedSyncs.values()) {
-      LocalFeed local = feed.local();
-      String serving = servingReason(feed, now);
-      String why = local.standby().isSupported() ? null : serving;
+      LocalFeed local = feed.localFeed();
+      String serving = explainWhyProxyMayHaveClients(feed, now);
+      String why = local.standbyController().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
         // Clear an earlier write failure while writes are paused, because the warning
@@ -163,10 +163,10 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /** Updates the set of synchronised feeds. A newly added feed starts with a full sync. */
-  private void reconcile() {
+  private void updateSynchronisedFeeds() {
     List<LocalFeed> open =
         feeds.all().stream().filter(local -> local.isOpen() && config.keeps(local.feed())).toList();
-    feedSyncs.values().removeIf(each -> !open.contains(each.local()));
+    feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
       feedSyncs.computeIfAbsent(
           local.feed(), unused -> new StandbyFeedSync(local, new Backoff(RETRY, RETRY_MAX)));
@@ -177,13 +177,13 @@ public final class StandbySyncScheduler implements TableListener {
    * Returns why clients may be using the feed's proxy, or null if the proxy is idle or the feed is
    * a kernel table.
    */
-  private @Nullable String servingReason(StandbyFeedSync feed, long nowNanos) {
+  private @Nullable String explainWhyProxyMayHaveClients(StandbyFeedSync feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.local().source().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
+            feed.localFeed().source().clientChangeCount(), nowNanos, SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
     if (where.holdsVip()) {
       return "this host holds the VIP";
@@ -232,7 +232,7 @@ public final class StandbySyncScheduler implements TableListener {
     StandbySyncFence(StandbyFeedSync feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.trafficAtStart = feed.local().source().clientChangeCount();
+      this.trafficAtStart = feed.localFeed().source().clientChangeCount();
     }
 
     @Override
@@ -249,7 +249,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private boolean hasTraffic() {
       return feed.feed().kind().isProxy()
-          && feed.local().source().clientChangeCount() != trafficAtStart;
+          && feed.localFeed().source().clientChangeCount() != trafficAtStart;
     }
   }
 
@@ -274,7 +274,7 @@ public final class StandbySyncScheduler implements TableListener {
               each -> {
                 Set<Scope> its =
                     touched.stream()
-                        .filter(each.local().sink()::accepts)
+                        .filter(each.localFeed().sink()::accepts)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   each.onChanged(its);
@@ -291,7 +291,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   @Override
   public void restored(long index) {
-    feeds.all().forEach(local -> local.backlog().onTableReplaced());
+    feeds.all().forEach(local -> local.backlog().onStateReplacedBySnapshot());
     requestFullSync();
   }
 
@@ -330,11 +330,11 @@ public final class StandbySyncScheduler implements TableListener {
   public FollowedSinks status() {
     return new FollowedSinks(
         budget.recentUsage(System.nanoTime()),
-        budget.limit(),
+        budget.limitAsFractionOfCore(),
         feedSyncs.values().stream().map(StandbyFeedSync::status).toList());
   }
 
-  private static Optional<String> lagReason(StandbyFeedSync feed, long nowNanos) {
+  private static Optional<String> explainWhySyncIsBehind(StandbyFeedSync feed, long nowNanos) {
     String paused = feed.status().paused();
     return paused == null && feed.isInitialSyncOverdue(nowNanos, INITIAL_SYNC_WARNING_DELAY)
         ? Optional.of("the initial sync is still in progress")
@@ -346,7 +346,9 @@ public final class StandbySyncScheduler implements TableListener {
     long now = System.nanoTime();
     String paused =
         feedSyncs.values().stream()
-            .flatMap(each -> lagReason(each, now).map(why -> each.feed() + ": " + why).stream())
+            .flatMap(
+                each ->
+                    explainWhySyncIsBehind(each, now).map(why -> each.feed() + ": " + why).stream())
             .collect(Collectors.joining("; "));
     return paused.isEmpty()
         ? null

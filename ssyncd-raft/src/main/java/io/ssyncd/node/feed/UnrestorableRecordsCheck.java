@@ -42,7 +42,7 @@ public final class UnrestorableRecordsCheck {
    * Describes how many records a failover would not restore, and why. Returns null if there are
    * none or this member is a witness.
    */
-  public @Nullable String describe() {
+  public @Nullable String describeUnrestorableRecords() {
     SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : countByFeed();
     if (left.isEmpty()) {
       return null;
@@ -50,7 +50,7 @@ public final class UnrestorableRecordsCheck {
     String named =
         left.entrySet().stream()
             .limit(MAX_NAMED)
-            .map(this::describe)
+            .map(this::describeRecordCountAndReason)
             .collect(Collectors.joining("; "));
     int more = left.size() - MAX_NAMED;
     return more > 0 ? named + "; and the records of " + more + " more farms" : named;
@@ -102,7 +102,7 @@ public final class UnrestorableRecordsCheck {
     return subjects;
   }
 
-  private String describe(Map.Entry<Feed, Integer> left) {
+  private String describeRecordCountAndReason(Map.Entry<Feed, Integer> left) {
     int count = left.getValue();
     Feed feed = left.getKey();
     String name = feed.kind().isProxy() ? feed.toString() : feed.kind().word();
@@ -123,7 +123,7 @@ public final class UnrestorableRecordsCheck {
    * Followers report it too, so that operators learn of it before a failover.
    */
   public @Nullable Warning warning() {
-    String text = describe();
+    String text = describeUnrestorableRecords();
     return text == null
         ? null
         : WarningCatalogue.NOT_WRITTEN.with(

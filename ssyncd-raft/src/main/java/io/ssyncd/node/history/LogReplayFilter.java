@@ -32,7 +32,7 @@ final class LogReplayFilter {
   /** Returns whether a batch took effect, and advances the expected sequence number if so. */
   boolean accept(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
-      return assumeEpochOf(batch);
+      return adoptEpochOfFirstBatch(batch);
     }
     boolean inTurn =
         batch.epoch() == epoch
@@ -59,7 +59,7 @@ final class LogReplayFilter {
     return refuted;
   }
 
-  private boolean assumeEpochOf(Entry.Batch batch) {
+  private boolean adoptEpochOfFirstBatch(Entry.Batch batch) {
     epochAssumed = true;
     epoch = batch.epoch();
     sequence = batch.sequence();

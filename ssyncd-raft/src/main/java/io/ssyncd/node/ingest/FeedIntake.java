@@ -229,7 +229,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Returns true once after each overflow, when the queue has drained enough for a resync. */
-  boolean pollOverflowRecovered() {
+  boolean getAndClearResyncDue() {
     synchronized (pending) {
       boolean caughtUp =
           pending.size() <= Math.min(RESYNC_THRESHOLD, maxKeys / 2) && bytes <= MAX_BYTES / 2;

@@ -30,7 +30,7 @@ public final class ImportIntake extends RecordImport {
             table,
             FeedIntake.MAX_KEYS,
             counters,
-            ingest::wake,
+            ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportLabels);
     ingest.add(intake);

@@ -157,7 +157,7 @@ public final class IngestBatcher {
   }
 
   /** Signals that a queue has new changes. Thread-safe; never blocks. */
-  public void wake() {
+  public void onChangesQueued() {
     // No wake-up is needed while a batch is in flight, because its completion starts the next
     // batch.
     if (!batchInFlight && !ended && batchScheduled.compareAndSet(false, true)) {
@@ -248,7 +248,7 @@ public final class IngestBatcher {
               UPGRADE_POLL_INTERVAL,
               () -> {
                 pollScheduled = false;
-                wake();
+                onChangesQueued();
               });
     }
   }
@@ -301,7 +301,7 @@ public final class IngestBatcher {
         if (now.retried()) {
           onBatchCommitted(now, Outcome.DUPLICATE);
         } else {
-          abort(
+          stopAndReportFailure(
               "batch "
                   + now.sequence()
                   + " of this leader's changes (epoch "
@@ -310,18 +310,19 @@ public final class IngestBatcher {
         }
       }
       case STALE_EPOCH ->
-          abort(
+          stopAndReportFailure(
               "a leader has taken over since this member's promotion (epoch "
                   + leaderTerm.epoch()
                   + ")");
       case GAP ->
-          abort(
+          stopAndReportFailure(
               "batch "
                   + now.sequence()
                   + " of this leader's changes (epoch "
                   + leaderTerm.epoch()
                   + ") was committed out of sequence");
-      default -> abort("batch " + now.sequence() + " could not be decoded, which is a bug");
+      default ->
+          stopAndReportFailure("batch " + now.sequence() + " could not be decoded, which is a bug");
     }
   }
 
@@ -338,7 +339,7 @@ public final class IngestBatcher {
           now.sequence(),
           now.bytes().length,
           error);
-      abort("batch " + now.sequence() + " could not be committed: " + error);
+      stopAndReportFailure("batch " + now.sequence() + " could not be committed: " + error);
     }
   }
 
@@ -361,13 +362,13 @@ public final class IngestBatcher {
    */
   private void notifyCapacityAvailable() {
     for (FeedIntake intake : intakes) {
-      if (intake.pollOverflowRecovered()) {
+      if (intake.getAndClearResyncDue()) {
         onCapacityAvailable.accept(intake);
       }
     }
   }
 
-  private void abort(String why) {
+  private void stopAndReportFailure(String why) {
     stop();
     onFailure.accept(why);
   }

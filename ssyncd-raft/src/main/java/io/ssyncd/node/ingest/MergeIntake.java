@@ -34,7 +34,7 @@ public final class MergeIntake {
             table,
             FeedIntake.MAX_KEYS,
             new FeedCounters(),
-            ingest::wake,
+            ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportLabels);
     intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));

@@ -56,7 +56,7 @@ public record HandoverPrecheck(
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
     // Refuse a target that is less ready than the leader, unless the target already receives the
     // client traffic and the VIP does not follow the leader.
-    if (Ranking.isWorseTarget(targetReadiness, leaderReadiness)
+    if (Ranking.isTargetWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
           name,

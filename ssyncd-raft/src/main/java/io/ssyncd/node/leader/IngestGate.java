@@ -54,7 +54,7 @@ final class IngestGate {
    *
    * @param verified whether the records have been restored to all of them
    */
-  boolean isOpen(LeaderTerm leaderTerm, boolean verified) {
+  boolean mayIngest(LeaderTerm leaderTerm, boolean verified) {
     return quorum && vipHere && !closed && (verified || isPastDeadline(leaderTerm));
   }
 

@@ -81,7 +81,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
 
   @Override
   public LeaderFeeds createFeeds(LeaderTerm leaderTerm, Promotion promotion) {
-    feeds.reconcile();
+    feeds.openStartedAndCloseStoppedFeeds();
     IngestBatcher ingest =
         new IngestBatcher(
             leaderTerm,
@@ -93,14 +93,14 @@ public final class LeaderTermFactory implements PromotionDelegate {
             tuning,
             ingested,
             why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
-            intake -> loop.execute(() -> resync(promotion, intake)));
+            intake -> loop.execute(() -> resyncIfLeading(promotion, intake)));
     FeedIntake rebaseIntake =
         new FeedIntake(
             "ages of records",
             table,
             FeedIntake.MAX_KEYS,
             new FeedCounters(),
-            ingest::wake,
+            ingest::onChangesQueued,
             () -> {},
             ingest::doAllMembersSupportLabels);
     ingest.add(rebaseIntake);
@@ -124,7 +124,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
     return services.notifyPromoted(leaderTerm);
   }
 
-  private static void resync(Promotion promotion, FeedIntake intake) {
+  private static void resyncIfLeading(Promotion promotion, FeedIntake intake) {
     LeaderFeeds leading = promotion.feeds();
     if (leading != null) {
       leading.resync(intake);

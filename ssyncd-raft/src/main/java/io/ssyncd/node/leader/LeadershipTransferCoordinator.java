@@ -100,7 +100,7 @@ public final class LeadershipTransferCoordinator {
     return warning;
   }
 
-  public @Nullable Warning noEventsWarning() {
+  public @Nullable Warning missingSessionEventsWarning() {
     return noEventsWarning;
   }
 
@@ -131,7 +131,7 @@ public final class LeadershipTransferCoordinator {
     if (member == null) {
       Optional<String> best = successors.findBestSuccessor();
       if (best.isEmpty()) {
-        return failUnavailable("no other member that could become leader is reachable");
+        return failWithLogUnavailable("no other member that could become leader is reachable");
       }
       // If the VIP follows the leader, refuse a successor that can serve fewer clients, because the
       // transfer would cause an outage and be reversed. If the VIP does not follow the leader,
@@ -141,7 +141,8 @@ public final class LeadershipTransferCoordinator {
       if (vipFollowsLeader
           && raft.status().role() == Role.LEADER
           && Ranking.hasFewerOutages(own, its)) {
-        return failUnavailable(best.get() + " cannot serve clients (" + its.describe() + ")");
+        return failWithLogUnavailable(
+            best.get() + " cannot serve clients (" + its.describe() + ")");
       }
       return services.transfer(raft, best.get());
     }
@@ -164,7 +165,7 @@ public final class LeadershipTransferCoordinator {
     return services.transfer(raft, member);
   }
 
-  private static CompletableFuture<Void> failUnavailable(String why) {
+  private static CompletableFuture<Void> failWithLogUnavailable(String why) {
     return CompletableFuture.failedFuture(new LogUnavailableException(why));
   }
 
@@ -258,9 +259,9 @@ public final class LeadershipTransferCoordinator {
             && successors.hasCandidateWhere(policy::couldServeMoreClients);
     String successor =
         leads
-            ? successors.findBestSuccessorMatching(policy::isHandoverDueTo, status).orElse(null)
+            ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
             : null;
-    updateNoEventsWarning(
+    updateMissingSessionEventsWarning(
         leads ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.Problem.DEAF) : List.of());
     if (successor != null && !transferInProgress && now - notBefore >= 0) {
       log.warn(
@@ -279,7 +280,7 @@ public final class LeadershipTransferCoordinator {
     handOverIfNotReady(/* leads= */ false, readiness);
   }
 
-  private void updateNoEventsWarning(List<String> farms) {
+  private void updateMissingSessionEventsWarning(List<String> farms) {
     if (farms.isEmpty()) {
       noEventsWarning = null;
       return;

@@ -168,10 +168,11 @@ public final class Promotion {
         proposer
             .proposeWhile(
                 () -> isAwaitingOpenEntry(now), "The first log entry of term " + now.term(), open)
-            .whenComplete((done, error) -> loop.execute(() -> onOpenProposed(now, error)));
+            .whenComplete(
+                (done, error) -> loop.execute(() -> onOpenEntryProposalCompleted(now, error)));
   }
 
-  private void onOpenProposed(LeaderTerm candidateTerm, @Nullable Throwable error) {
+  private void onOpenEntryProposalCompleted(LeaderTerm candidateTerm, @Nullable Throwable error) {
     if (error == null) {
       checkEpoch();
     } else if (isAwaitingOpenEntry(candidateTerm)) {
@@ -363,7 +364,7 @@ public final class Promotion {
         publishState(state.current());
       }
     }
-    boolean mayIngest = gate.isOpen(now, verified);
+    boolean mayIngest = gate.mayIngest(now, verified);
     sinks.setIngesting(mayIngest);
     NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
     boolean ingests = mayIngest && (verified || sinks.isAnyIngesting());

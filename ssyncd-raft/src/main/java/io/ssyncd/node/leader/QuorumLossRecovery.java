@@ -147,7 +147,7 @@ public final class QuorumLossRecovery {
    * Detects that this member holds the VIP while the cluster is empty, so that only this host knows
    * its clients' sessions. Call before the member's status is first published.
    */
-  public void checkServedBeforeCluster() {
+  public void detectServingWhileClusterIsEmpty() {
     if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
       servedWithoutQuorum = true;
       servedBeforeCluster = true;
@@ -176,7 +176,7 @@ public final class QuorumLossRecovery {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
-      checkServedBeforeCluster();
+      detectServingWhileClusterIsEmpty();
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
@@ -186,7 +186,7 @@ public final class QuorumLossRecovery {
     }
     if (!status.quorum()) {
       quorumRestoredNanos = null;
-      resetMergeProgress();
+      resetLocalSessionCommitProgress();
       handleNoQuorum(replicaWritten, now);
     } else {
       quorumLostNanos = null;
@@ -254,7 +254,7 @@ public final class QuorumLossRecovery {
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
-      resetMergeProgress();
+      resetLocalSessionCommitProgress();
       epoch = view.epoch();
     }
     if (!ingests) {
@@ -267,7 +267,7 @@ public final class QuorumLossRecovery {
     return merged != null && merged.isDone();
   }
 
-  private void resetMergeProgress() {
+  private void resetLocalSessionCommitProgress() {
     ingestsSince = null;
     merged = null;
   }

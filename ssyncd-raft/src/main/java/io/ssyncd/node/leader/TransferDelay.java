@@ -54,19 +54,19 @@ public final class TransferDelay {
    */
   public CompletableFuture<Void> whenTransferAllowed(@Nullable String target) {
     CompletableFuture<Void> clear = new CompletableFuture<>();
-    poll(target, clear);
+    completeWhenTransferAllowed(target, clear);
     return clear.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private void poll(@Nullable String target, CompletableFuture<Void> clear) {
-    if (clear.isDone() || !raft.status().quorum() || !wouldBeUndone(target)) {
+  private void completeWhenTransferAllowed(@Nullable String target, CompletableFuture<Void> clear) {
+    if (clear.isDone() || !raft.status().quorum() || !wouldTransferBeReversed(target)) {
       clear.complete(null);
     } else {
-      var unused = loop.schedule(POLL, () -> poll(target, clear));
+      var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, clear));
     }
   }
 
-  private boolean wouldBeUndone(@Nullable String target) {
+  private boolean wouldTransferBeReversed(@Nullable String target) {
     if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
       return true;
     }

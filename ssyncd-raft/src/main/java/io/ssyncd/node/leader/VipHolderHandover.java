@@ -66,7 +66,7 @@ public final class VipHolderHandover {
         && !vip.mayBeHere()
         && System.nanoTime() - view.electedNanos() < wait.toNanos()
         && raft.wasElectedAfterTimeout()
-        && members.listMembers().stream().anyMatch(this::heldVip);
+        && members.listMembers().stream().anyMatch(this::isOtherMemberReportingVip);
   }
 
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
@@ -100,7 +100,7 @@ public final class VipHolderHandover {
     }
   }
 
-  private boolean heldVip(ClusterMemberView.MemberInfo known) {
+  private boolean isOtherMemberReportingVip(ClusterMemberView.MemberInfo known) {
     return known.holdsVip() && !known.name().equals(config.name());
   }
 }

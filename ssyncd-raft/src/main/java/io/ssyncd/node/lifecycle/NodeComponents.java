@@ -183,7 +183,7 @@ public final class NodeComponents {
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
-    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::aheadMs);
+    TableView toWrite = new LocalTimeTableView(table, leaderClockOffset::leaderClockAheadMs);
     raft.preferHeirs(successors.successorOrder());
     this.purgeCompactor = new PurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
@@ -239,7 +239,7 @@ public final class NodeComponents {
             feeds,
             writes::write,
             vipMonitor::vip,
-            new ClusterContents(table, freshness, clears::isReady),
+            new ClusterContents(table, freshness, clears::isStartupBarrierComplete),
             members);
     TransferDelay transferDelay =
         new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
@@ -262,7 +262,7 @@ public final class NodeComponents {
                 vipMonitor::vip,
                 this::vipReadiness,
                 maintenanceMode::isEnabled,
-                clears::isReady,
+                clears::isStartupBarrierComplete,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
@@ -320,13 +320,14 @@ public final class NodeComponents {
     this.leaders = new LeaderChangeHistory(tuning.memberStatusMaxAge());
     this.histories = new Histories(raft, new LocalKeyAliases(feeds));
     this.standbySync =
-        new StandbySyncScheduler(config, toWrite, feeds, loop, clears::isReady, vipMonitor::vip);
+        new StandbySyncScheduler(
+            config, toWrite, feeds, loop, clears::isStartupBarrierComplete, vipMonitor::vip);
     this.merge =
         new SessionMerge(
             config.name(),
             raft,
             table,
-            leaderClockOffset::aheadMs,
+            leaderClockOffset::leaderClockAheadMs,
             () -> gate.isOpen(UpgradeGate.LABELS),
             vipMonitor,
             promotion::feeds,
@@ -350,7 +351,7 @@ public final class NodeComponents {
                 vipFollower::warning,
                 recovery::warning,
                 transfers::warning,
-                transfers::noEventsWarning,
+                transfers::missingSessionEventsWarning,
                 followerTraffic::warning,
                 standbySync::warning,
                 track::warning,

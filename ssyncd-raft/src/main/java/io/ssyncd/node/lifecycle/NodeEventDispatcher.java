@@ -67,7 +67,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.checkServedBeforeCluster();
+    components.recovery.detectServingWhileClusterIsEmpty();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -78,13 +78,14 @@ public final class NodeEventDispatcher {
   public void afterLogStart() {
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
-      loop.execute(components.feeds::reconcile);
+      loop.execute(components.feeds::openStartedAndCloseStoppedFeeds);
       components.clears.requestStartupBarrier();
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
     Duration tick = components.config.log().electionTimeout().dividedBy(5);
     loop.scheduleRepeating(tick, this::tick);
-    loop.scheduleRepeating(components.tuning.memberStatusInterval(), this::compareMembers);
+    loop.scheduleRepeating(
+        components.tuning.memberStatusInterval(), this::refreshClusterViewAndPublishStatus);
     components
         .threads
         .watch()
@@ -181,7 +182,7 @@ public final class NodeEventDispatcher {
   private void onControlEntryApplied() {
     components.promotion.checkEpoch();
     if (!components.config.witness()) {
-      components.feeds.reconcile();
+      components.feeds.openStartedAndCloseStoppedFeeds();
     }
   }
 
@@ -254,7 +255,7 @@ public final class NodeEventDispatcher {
         && (view.verified() || age >= components.config.promotion().deadline().toNanos());
   }
 
-  private void compareMembers() {
+  private void refreshClusterViewAndPublishStatus() {
     components.members.recordCommitSample(components.raft.status());
     components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();

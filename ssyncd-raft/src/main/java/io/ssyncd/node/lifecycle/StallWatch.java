@@ -104,18 +104,18 @@ final class StallWatch {
       components.statusPublisher.publishStalled();
     }
     if (components.config.promotion().drawsAddress()) {
-      yieldVip();
+      moveVipAwayIfStalled();
     }
   }
 
-  private void yieldVip() {
+  private void moveVipAwayIfStalled() {
     boolean leads = stalled && components.raft.status().role() == Role.LEADER;
     components.track.setStalled(stalled && !leads);
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
       components
           .successors
           .findBestSuccessorMatching(this::canServeMoreThanStalledLeader, components.raft.status())
-          .ifPresent(this::handOver);
+          .ifPresent(this::transferLeadershipTo);
     }
   }
 
@@ -129,7 +129,7 @@ final class StallWatch {
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));
   }
 
-  private void handOver(String successor) {
+  private void transferLeadershipTo(String successor) {
     nextTransferNanos = System.nanoTime() + components.tuning.transferPause().toNanos();
     var unused =
         components

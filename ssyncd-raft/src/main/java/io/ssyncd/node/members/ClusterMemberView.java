@@ -194,26 +194,27 @@ public final class ClusterMemberView {
     Map<String, MemberReadiness> readiness = new TreeMap<>();
     for (MemberInfo known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
-        MemberReadiness its = known.name().equals(self) ? own : withLag(known);
+        MemberReadiness its = known.name().equals(self) ? own : readinessIncludingLag(known);
         // Report a network fault only once. A member's connectivity problem is hidden if some
         // member is already shown as unreachable, or if the local member reports a connectivity
         // problem of its own.
-        boolean explained = !allReachable || (isCutOff(own) && !known.name().equals(self));
-        boolean repeats = explained && isCutOff(its);
+        boolean explained =
+            !allReachable || (reportsConnectivityOutage(own) && !known.name().equals(self));
+        boolean repeats = explained && reportsConnectivityOutage(its);
         readiness.put(known.name(), repeats ? its.without(MemberReadiness.CLUSTER) : its);
       }
     }
     return readiness;
   }
 
-  private static boolean isCutOff(MemberReadiness member) {
+  private static boolean reportsConnectivityOutage(MemberReadiness member) {
     return member.get(MemberReadiness.CLUSTER).impact() == Readiness.Impact.OUTAGE;
   }
 
   /**
    * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
    */
-  private MemberReadiness withLag(MemberInfo known) {
+  private MemberReadiness readinessIncludingLag(MemberInfo known) {
     MemberReadiness its = known.readiness();
     MemberStatusMessage statusMessage = known.statusMessage();
     if (statusMessage == null || !its.reported() || known.member().witness()) {
@@ -235,7 +236,7 @@ public final class ClusterMemberView {
    * Returns whether another member reports itself as ready or catching up for the named farm or
    * record kind.
    */
-  public boolean isEnabledElsewhere(String subject) {
+  public boolean isAnotherMemberReadyOrCatchingUpFor(String subject) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
         .map(known -> known.readiness().subjects().get(subject))
@@ -250,7 +251,7 @@ public final class ClusterMemberView {
    *
    * @return another member that has the feature, or empty if this host does not need the feature
    */
-  public Optional<String> findMemberThatRequiresPart(String part) {
+  public Optional<String> findMemberThatMakesFeatureRequired(String part) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -289,7 +290,7 @@ public final class ClusterMemberView {
       lagMs = lagMs(status.appliedIndex(), Duration.ZERO);
     } else if (known.statusMessage() != null) {
       applied = known.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, commitIndexAtAge(statusMaxAge) - applied);
+      lagEntries = Math.max(0, commitIndexAsOfTimeAgo(statusMaxAge) - applied);
       lagMs = lagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -304,11 +305,11 @@ public final class ClusterMemberView {
         lagMs,
         member.clock() == null ? null : toMillis(member.clock().ahead()),
         member.clock() == null ? null : toMillis(member.clock().error()),
-        isSelf ? own : stateOf(known),
+        isSelf ? own : promotionStateIfReachable(known),
         readiness);
   }
 
-  private static @Nullable NodeState stateOf(MemberInfo known) {
+  private static @Nullable NodeState promotionStateIfReachable(MemberInfo known) {
     MemberStatusMessage statusMessage = known.statusMessage();
     return statusMessage == null || !known.member().reachable() ? null : statusMessage.state();
   }
@@ -320,7 +321,7 @@ public final class ClusterMemberView {
   public @Nullable NodeState state(String member) {
     return listMembers().stream()
         .filter(known -> known.member().name().equals(member))
-        .map(ClusterMemberView::stateOf)
+        .map(ClusterMemberView::promotionStateIfReachable)
         .filter(Objects::nonNull)
         .findFirst()
         .orElse(null);
@@ -412,7 +413,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long commitIndexAtAge(Duration age) {
+  private synchronized long commitIndexAsOfTimeAgo(Duration age) {
     long then = System.nanoTime() - age.toNanos();
     long index = 0;
     for (CommitSample sample : samples) {
@@ -462,7 +463,7 @@ public final class ClusterMemberView {
     return listMembers().stream()
         .anyMatch(
             known ->
-                couldLeadInstead(known)
+                isEligibleSuccessor(known)
                     && known.statusMessage() != null
                     && known.statusMessage().servedWithoutQuorum());
   }
@@ -483,7 +484,7 @@ public final class ClusterMemberView {
    * Returns whether a member is another reachable voter that is neither a witness nor in
    * maintenance mode.
    */
-  boolean couldLeadInstead(MemberInfo known) {
+  boolean isEligibleSuccessor(MemberInfo known) {
     LogMember member = known.member();
     return !member.name().equals(self)
         && !member.witness()

@@ -57,17 +57,18 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
             (subject, its) -> {
               boolean farm = subject.startsWith(FARM_PREFIX);
               if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
-                problems.put(toLegacyName(subject), Problem.AWAY);
+                problems.put(toLegacySubjectName(subject), Problem.AWAY);
               } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
                 boolean sendsNoEvents = its.impact() == Readiness.Impact.NOT_REPLICATED;
                 problems.put(
-                    toLegacyName(subject), sendsNoEvents ? Problem.DEAF : Problem.UNPREPARED);
+                    toLegacySubjectName(subject),
+                    sendsNoEvents ? Problem.DEAF : Problem.UNPREPARED);
               }
             });
     return new FarmHealth(problems);
   }
 
-  private static String toLegacyName(String subject) {
+  private static String toLegacySubjectName(String subject) {
     return switch (subject) {
       case MemberReadiness.VIP -> VIP;
       case MemberReadiness.MAINTENANCE -> MAINTENANCE;
@@ -101,7 +102,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
             subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.ofLegacyMember(subjects);
+    return MemberReadiness.ofMemberWithoutReadinessReport(subjects);
   }
 
   private static Readiness toFarmReadiness(Problem problem) {

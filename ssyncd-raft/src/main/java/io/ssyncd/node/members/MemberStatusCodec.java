@@ -101,7 +101,7 @@ public final class MemberStatusCodec {
               payload.writeTo(
                   putFieldHeader(to, SERVICE, 1 + payload.length()).put(code.byteValue()));
             });
-    message.health().problems().forEach((farm, why) -> putProblem(to, farm, why));
+    message.health().problems().forEach((farm, why) -> putFarmProblem(to, farm, why));
     if (message.readiness().reported()) {
       byte[] readiness = ReadinessCodec.encode(message.readiness());
       if (to.remaining() >= 3 + readiness.length) {
@@ -135,7 +135,7 @@ public final class MemberStatusCodec {
     }
   }
 
-  private static void putProblem(ByteBuffer to, String farm, FarmHealth.Problem why) {
+  private static void putFarmProblem(ByteBuffer to, String farm, FarmHealth.Problem why) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     if (to.remaining() >= 3 + 1 + name.length) {
       putFieldHeader(to, FARM_PROBLEM, 1 + name.length).put((byte) why.ordinal()).put(name);

@@ -73,8 +73,8 @@ record MemberWarnings(
       }
     }
     maintenanceWarnings(members).forEach(all::add);
-    unpreparedWarnings().forEach(all::add);
-    vipRefusedWarnings().forEach(all::add);
+    poundWouldRefuseSessionsWarnings().forEach(all::add);
+    cannotTakeVipWarnings().forEach(all::add);
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
     members.forEach(member -> addNotReadyWarnings(member, all));
@@ -100,8 +100,8 @@ record MemberWarnings(
                         ReadinessLog.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
-                        WarningField.STATE.withValue(its.state().word()),
-                        WarningField.IMPACT.withValue(its.impact().word()))));
+                        WarningField.STATE.withValue(its.state().externalName()),
+                        WarningField.IMPACT.withValue(its.impact().externalName()))));
   }
 
   private Stream<Warning> maintenanceWarnings(List<NodeStatus.MemberStatus> members) {
@@ -131,7 +131,7 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse sessions. The local endpoints report this
    * member's own problems in more detail.
    */
-  private Stream<Warning> unpreparedWarnings() {
+  private Stream<Warning> poundWouldRefuseSessionsWarnings() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(known -> !known.health().farmsWithProblem(FarmHealth.Problem.UNPREPARED).isEmpty())
@@ -148,7 +148,7 @@ record MemberWarnings(
                     WarningField.MEMBER.withValue(known.member().name())));
   }
 
-  private Stream<Warning> vipRefusedWarnings() {
+  private Stream<Warning> cannotTakeVipWarnings() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(known -> known.health().problems().containsKey(FarmHealth.VIP))

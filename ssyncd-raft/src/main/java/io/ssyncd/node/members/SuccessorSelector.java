@@ -40,7 +40,7 @@ public final class SuccessorSelector {
    * maintenance mode.
    */
   public Optional<String> findBestSuccessor() {
-    return candidates().max(preferenceOrder()).map(MemberInfo::name);
+    return candidates().max(successorPreferenceOrder()).map(MemberInfo::name);
   }
 
   /**
@@ -48,10 +48,10 @@ public final class SuccessorSelector {
    * successor too. The better member is greater.
    */
   public Comparator<LogMember> successorOrder() {
-    return Comparator.comparing(MemberInfo::of, preferenceOrder());
+    return Comparator.comparing(MemberInfo::of, successorPreferenceOrder());
   }
 
-  private Comparator<MemberInfo> preferenceOrder() {
+  private Comparator<MemberInfo> successorPreferenceOrder() {
     Comparator<MemberInfo> readiness =
         Comparator.comparing(MemberInfo::readiness, Ranking.SUCCESSOR_ORDER);
     Comparator<MemberInfo> vip = Comparator.comparing(MemberInfo::holdsVip);
@@ -76,7 +76,7 @@ public final class SuccessorSelector {
         .filter(known -> !members.wasRecentlyLeader(known.name()))
         .filter(known -> vipFollowsLeader || known.holdsVip())
         .filter(known -> !members.isBehind(known, status))
-        .max(preferenceOrder())
+        .max(successorPreferenceOrder())
         .map(MemberInfo::name);
   }
 
@@ -114,6 +114,6 @@ public final class SuccessorSelector {
   }
 
   private Stream<MemberInfo> candidates() {
-    return members.listMembers().stream().filter(members::couldLeadInstead);
+    return members.listMembers().stream().filter(members::isEligibleSuccessor);
   }
 }

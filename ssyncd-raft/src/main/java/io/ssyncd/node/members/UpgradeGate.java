@@ -20,7 +20,7 @@ import java.util.function.Function;
  * is allowed once every member has reported support, or if the replicated state already uses it. It
  * then stays allowed for the rest of the epoch. Thread-safe.
  */
-public final class UpgradeGate implements Proposer.Gate {
+public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
    * The format code for Pound sessions that identify their service by a label (a stable ID) instead
    * of by its position in pound.cfg. This code is not written to log entry headers, because an
@@ -99,7 +99,7 @@ public final class UpgradeGate implements Proposer.Gate {
     boolean mayScanState = formatCode != LABELS || before == null;
     boolean open =
         members.membersNotConfirmingFormat(formatCode).isEmpty()
-            || mayScanState && isAlreadyInUse(formatCode);
+            || mayScanState && isFormatInReplicatedState(formatCode);
     cachedChecks.put(formatCode, new CachedCheck(open, at));
     return open;
   }
@@ -108,7 +108,7 @@ public final class UpgradeGate implements Proposer.Gate {
    * Returns whether the replicated state already uses a log entry format. For the format with
    * service labels (stable IDs), the check scans all sessions, so it runs at most once per epoch.
    */
-  private boolean isAlreadyInUse(int formatCode) {
+  private boolean isFormatInReplicatedState(int formatCode) {
     return formatCode == LABELS
         ? table.counts().keySet().stream()
             .filter(scope -> scope.kind().isProxy())
@@ -157,7 +157,7 @@ public final class UpgradeGate implements Proposer.Gate {
         formatCode ->
             inGracePeriod && formatCode == LABELS
                     || !leads
-                    || !wasRequested(formatCode)
+                    || !wasFormatRequested(formatCode)
                     || isOpen(formatCode)
                 ? members.membersLackingFormat(formatCode)
                 : members.membersNotConfirmingFormat(formatCode);
@@ -169,7 +169,7 @@ public final class UpgradeGate implements Proposer.Gate {
         .toList();
   }
 
-  private synchronized boolean wasRequested(int formatCode) {
+  private synchronized boolean wasFormatRequested(int formatCode) {
     return formatCode == LABELS || cachedChecks.containsKey(formatCode);
   }
 }

@@ -91,7 +91,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still held back until the VIP is detected on this host
    */
-  boolean filterCollected(Duration timeSinceVipLeft) {
+  boolean moveEligibleRecordsToPending(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even if this host does not hold the VIP, because NAT
     // rules keep serving clients that have a stale ARP entry. These records stop arriving soon
@@ -104,7 +104,8 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
       if (held == null) {
         warnIfDropped(pending.put(record));
       } else if (record.usedMs() > held.usedMs()) {
-        warnIfDropped(pending.put(record.sameTarget(held) ? record : reconcile(record, held)));
+        warnIfDropped(
+            pending.put(record.sameTarget(held) ? record : resolveBackendConflict(record, held)));
       }
     }
     long limit = VIP_DETECTION_TIMEOUT.toMillis();
@@ -123,7 +124,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
     return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
   }
 
-  private SessionRecord reconcile(SessionRecord record, SessionRecord held) {
+  private SessionRecord resolveBackendConflict(SessionRecord record, SessionRecord held) {
     return local.queryEndpoint(end -> end.source().reconcile(record, held), record);
   }
 
@@ -132,7 +133,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   }
 
   /** Records that the leader refused a forwarding request or did not respond. */
-  void onRefused() {
+  void onForwardingFailed() {
     forwarding = false;
   }
 
@@ -183,6 +184,6 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
         "forward " + local.feed(),
         pending.size(),
         Outbox.MAX_KEYS,
-        collected.overflows() + pending.overflows());
+        collected.overflowCount() + pending.overflowCount());
   }
 }

@@ -57,7 +57,7 @@ final class MergeCodec {
     return new byte[] {(byte) (merged ? 1 : 0)};
   }
 
-  static boolean isMerged(byte[] response) {
+  static boolean isSuccessResponse(byte[] response) {
     return response.length > 0 && response[0] == 1;
   }
 }

@@ -97,7 +97,7 @@ final class Outbox {
     return records.size();
   }
 
-  synchronized long overflows() {
+  synchronized long overflowCount() {
     return overflows;
   }
 

@@ -129,13 +129,13 @@ final class RecordForwarder {
     if (number != requestNumber) {
       return;
     }
-    if (response != null && MergeCodec.isMerged(response)) {
+    if (response != null && MergeCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      resume(number);
+      resumeAfterRetryDelay(number);
       return;
     }
-    queue.onRefused();
+    queue.onForwardingFailed();
     if (error != null && !failureLogged) {
       failureLogged = true;
       log.info(
@@ -146,10 +146,10 @@ final class RecordForwarder {
           queue.pending().size(),
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
-    NodeLoop.Timer unused = thread.schedule(retry.next(), () -> resume(number));
+    NodeLoop.Timer unused = thread.schedule(retry.next(), () -> resumeAfterRetryDelay(number));
   }
 
-  private void resume(long number) {
+  private void resumeAfterRetryDelay(long number) {
     if (number == requestNumber) {
       busy = false;
       wake.run();

@@ -104,9 +104,9 @@ public final class SessionMerge implements StatusPart, TableListener {
       forwarders.put(
           local.feed(),
           new RecordForwarder(
-              name, queue, threads.sender(), this::sendRequest, aheadMs, this::wake));
-      local.standby().setForwardingQueue(queue);
-      local.standby().tick(vipMonitor.vip());
+              name, queue, threads.sender(), this::sendRequest, aheadMs, this::scheduleForwarding));
+      local.standbyController().setForwardingQueue(queue);
+      local.standbyController().tick(vipMonitor.vip());
     }
   }
 
@@ -125,12 +125,12 @@ public final class SessionMerge implements StatusPart, TableListener {
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.standby().tick(vipMonitor.vip());
+        local.standbyController().tick(vipMonitor.vip());
       }
     }
   }
 
-  private void wake() {
+  private void scheduleForwarding() {
     if (sendScheduled.compareAndSet(false, true)) {
       threads.sender().execute(this::forwardPending);
     }
@@ -142,14 +142,14 @@ public final class SessionMerge implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().filterCollected(vipGone);
+      waiting |= forwarder.queue().moveEligibleRecordsToPending(vipGone);
       if (leader != null) {
         forwarder.send(leader);
       }
     }
     if ((waiting || hasPending()) && !recheckScheduled) {
       recheckScheduled = true;
-      NodeLoop.Timer unused = threads.sender().schedule(RECHECK, this::recheck);
+      NodeLoop.Timer unused = threads.sender().schedule(RECHECK, this::onRecheckTimerExpired);
     }
   }
 
@@ -161,9 +161,9 @@ public final class SessionMerge implements StatusPart, TableListener {
     return seen == null ? NEVER : Duration.ofNanos(System.nanoTime() - seen);
   }
 
-  private void recheck() {
+  private void onRecheckTimerExpired() {
     recheckScheduled = false;
-    wake();
+    scheduleForwarding();
   }
 
   private CompletableFuture<byte[]> sendRequest(String member, byte[] request) {
@@ -201,7 +201,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    */
   private void onRecordCollected() {
     if (vipMonitor.vip().mayBeHere()) {
-      wake();
+      scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.watch().execute(this::pollVip);
     }
@@ -215,10 +215,10 @@ public final class SessionMerge implements StatusPart, TableListener {
                 VIP_POLL_PAUSE,
                 () -> {
                   vipPollScheduled.set(false);
-                  wake();
+                  scheduleForwarding();
                 });
     vipMonitor.poll();
-    wake();
+    scheduleForwarding();
   }
 
   private boolean hasPending() {

@@ -162,7 +162,7 @@ public final class HandoverPolicy {
    * Returns whether a handover to the candidate is due, because the candidate would improve a
    * problem that has lasted for the hold-down time.
    */
-  public boolean isHandoverDueTo(MemberReadiness candidate) {
+  public boolean shouldHandOverNowTo(MemberReadiness candidate) {
     return isHandoverJustified(candidate, this::hasOutlastedHoldDown);
   }
 
@@ -186,13 +186,13 @@ public final class HandoverPolicy {
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)
         && own.problems().keySet().stream()
-            .filter(subject -> justifiesHandover(subject) && eligible.test(subject))
+            .filter(subject -> doesProblemJustifyHandover(subject) && eligible.test(subject))
             .anyMatch(
                 subject ->
                     Ranking.severity(candidate.get(subject)) < Ranking.severity(own.get(subject)));
   }
 
-  private boolean justifiesHandover(String subject) {
+  private boolean doesProblemJustifyHandover(String subject) {
     Readiness its = own.get(subject);
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;

@@ -46,7 +46,7 @@ public final class Ranking {
           .thenComparingInt(
               member -> subjectsMatching(member, its -> severity(its) == OUTAGE).size())
           .thenComparingInt(member -> subjectsMatching(member, Readiness::deliberate).size())
-          .thenComparingLong(Ranking::estimatedMs)
+          .thenComparingLong(Ranking::estimatedCatchUpMs)
           .reversed();
 
   private Ranking() {}
@@ -94,7 +94,7 @@ public final class Ranking {
    * lose sessions where the leader does not, and the handover would not fix a more severe problem
    * of the leader.
    */
-  public static boolean isWorseTarget(MemberReadiness target, MemberReadiness leader) {
+  public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
       Set<String> targets = subjectsWithSeverityAtLeast(target, level);
       Set<String> leaders = subjectsWithSeverityAtLeast(leader, level);
@@ -135,7 +135,7 @@ public final class Ranking {
     return subjects;
   }
 
-  private static long estimatedMs(MemberReadiness member) {
+  private static long estimatedCatchUpMs(MemberReadiness member) {
     return member.subjects().values().stream().mapToLong(its -> its.estimate().toMillis()).sum();
   }
 }

@@ -91,7 +91,7 @@ public final class MemberStatusPublisher {
             backendStates(),
             services.statusMessages(),
             readiness,
-            optionalParts(),
+            presentOptionalFeatures(),
             RELEASE));
   }
 
@@ -137,9 +137,9 @@ public final class MemberStatusPublisher {
     }
   }
 
-  private Set<String> optionalParts() {
+  private Set<String> presentOptionalFeatures() {
     return feeds.all().stream()
-        .flatMap(local -> local.optionalParts().entrySet().stream())
+        .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());

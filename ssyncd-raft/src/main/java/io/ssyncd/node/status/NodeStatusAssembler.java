@@ -103,7 +103,7 @@ public final class NodeStatusAssembler {
     DigestReport compared = digests.latestReport();
     return new NodeStatus(
         config.name(),
-        role(log),
+        ownRoleName(log),
         view.state(),
         view.since(),
         log.leader(),
@@ -124,7 +124,7 @@ public final class NodeStatusAssembler {
         gate.membersBlockingUpgrade(view.leads(), System.nanoTime()));
   }
 
-  private String role(LogStatus log) {
+  private String ownRoleName(LogStatus log) {
     return ClusterMemberView.roleName(log.role(), config.witness());
   }
 

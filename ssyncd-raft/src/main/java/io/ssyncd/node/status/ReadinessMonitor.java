@@ -112,13 +112,13 @@ public final class ReadinessMonitor {
     boolean leads = inputs.promotion().get().leads();
     Map<String, Readiness> subjects = new TreeMap<>();
     if (!config.witness()) {
-      addFeeds(subjects, leads, now);
+      addFeedReadiness(subjects, leads, now);
       inputs
           .unrestorableRecords()
-          .readiness(inputs.members()::isEnabledElsewhere)
+          .readiness(inputs.members()::isAnotherMemberReadyOrCatchingUpFor)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
-      addUnlessReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
+      addSubjectUnlessReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
 
       if (inputs.maintenanceMode().getAsBoolean()) {
         subjects.put(
@@ -127,22 +127,23 @@ public final class ReadinessMonitor {
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
-    addUnlessReady(
+    addSubjectUnlessReady(
         subjects,
         MemberReadiness.CLUSTER,
         connectivityReadiness()
             .worseOf(leads ? ingestReadiness() : Readiness.READY)
-            .worseOf(mergeReadiness(now)));
+            .worseOf(forwardedSessionsReadiness(now)));
     result = new Result(own, MemberReadiness.of(subjects), now);
   }
 
-  private static void addUnlessReady(Map<String, Readiness> to, String subject, Readiness its) {
+  private static void addSubjectUnlessReady(
+      Map<String, Readiness> to, String subject, Readiness its) {
     if (its.state() != Readiness.State.READY) {
       to.put(subject, its);
     }
   }
 
-  private void addFeeds(Map<String, Readiness> subjects, boolean leads, long nowNanos) {
+  private void addFeedReadiness(Map<String, Readiness> subjects, boolean leads, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
     List<Feed> configured = inputs.feeds().configured();
     for (LocalFeed local : inputs.feeds().all()) {
@@ -161,17 +162,21 @@ public final class ReadinessMonitor {
       Readiness own =
           local
               .readiness()
-              .evaluate(setup, inputs.table(), local.sink().countAccepted(counts), nowNanos);
-      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(optionalPartsReadiness(local)));
+              .evaluate(
+                  setup,
+                  inputs.table(),
+                  local.sink().countRecordsBelongingInSink(counts),
+                  nowNanos);
+      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingSetupFeatures(local)));
     }
   }
 
-  private Readiness optionalPartsReadiness(LocalFeed local) {
-    for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalParts()).entrySet()) {
+  private Readiness checkForMissingSetupFeatures(LocalFeed local) {
+    for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findMemberThatRequiresPart(part.getKey());
+              : inputs.members().findMemberThatMakesFeatureRequired(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -203,7 +208,7 @@ public final class ReadinessMonitor {
    * Returns "catching up" while sessions that were created on a standby have not reached the
    * leader's proxy or kernel.
    */
-  private Readiness mergeReadiness(long nowNanos) {
+  private Readiness forwardedSessionsReadiness(long nowNanos) {
     // A leader that runs ssyncd 1.0.0 accepts no forwarded sessions, so pending ones are not
     // reported as a problem.
     boolean leaderMerges =
@@ -214,7 +219,7 @@ public final class ReadinessMonitor {
             .isPresent();
     long records = 0;
     for (LocalFeed local : inputs.feeds().all()) {
-      records += local.standby().countOverdueRecords(nowNanos);
+      records += local.standbyController().countOverdueRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

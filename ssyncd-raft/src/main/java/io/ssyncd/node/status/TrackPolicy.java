@@ -98,14 +98,14 @@ public final class TrackPolicy {
         ? new TrackValue(
             TrackFile.NOT_READY,
             "the quorum has been lost for longer than the promotion.deadline setting allows")
-        : notReady(
+        : notReadyTrackValue(
             noQuorum
                 ? "there is no quorum, and no records were restored from the local replica"
                 : "another member is the leader");
   }
 
   /** How this member's readiness compares with that of the best other member. */
-  enum Rank {
+  enum ReadinessRank {
     /** No other member is strictly better. */
     BEST,
     /** Another member would lose fewer sessions or take over sooner. */
@@ -125,7 +125,7 @@ public final class TrackPolicy {
   TrackValue adjustForReadiness(
       TrackValue now,
       MemberReadiness own,
-      Rank rank,
+      ReadinessRank rank,
       boolean yielding,
       PromotionState.View view,
       long nowNanos) {
@@ -137,7 +137,7 @@ public final class TrackPolicy {
     if (now.value() == TrackFile.READY) {
       adjusted =
           yielding && !isPastDeadline(view, nowNanos)
-              ? notReady("leadership is about to move to another member; " + problems)
+              ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
     // With promotion.gate = strict, keepalived on the followers is in FAULT state, so lowering this
@@ -145,11 +145,11 @@ public final class TrackPolicy {
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }
-    if (rank == Rank.SERVES_FEWER_CLIENTS) {
+    if (rank == ReadinessRank.SERVES_FEWER_CLIENTS) {
       return new TrackValue(
           TrackFile.CANNOT_SERVE_ALL, "another member can serve more clients; " + problems);
     }
-    return rank == Rank.BEHIND && adjusted.value() == TrackFile.NOT_READY
+    return rank == ReadinessRank.BEHIND && adjusted.value() == TrackFile.NOT_READY
         ? new TrackValue(
             TrackFile.BEHIND, "another member is better prepared to serve clients; " + problems)
         : adjusted;
@@ -170,7 +170,7 @@ public final class TrackPolicy {
     String why = "the replicated state is still empty, and " + possibleServer;
     return isPastDeadline(view, nowNanos)
         ? new TrackValue(TrackFile.NOT_READY, why)
-        : notReady(why);
+        : notReadyTrackValue(why);
   }
 
   /**
@@ -199,15 +199,16 @@ public final class TrackPolicy {
               + " kernel");
     }
     if (view.verified()) {
-      return notReady("a member that served clients without a quorum is about to become leader");
+      return notReadyTrackValue(
+          "a member that served clients without a quorum is about to become leader");
     }
-    return notReady(
+    return notReadyTrackValue(
         view.state() == NodeState.DRAINING
             ? "this member is no longer the leader"
             : "records are being restored to Pound or the kernel");
   }
 
-  private TrackValue notReady(String why) {
+  private TrackValue notReadyTrackValue(String why) {
     return new TrackValue(TrackFile.notReadyValue(gate), why);
   }
 }

@@ -187,7 +187,7 @@ public final class TrackUpdater {
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
-              ? TrackPolicy.withCaveat(now, describeCaveat())
+              ? TrackPolicy.withCaveat(now, describeLimitationOfReadyLeader())
               : new TrackPolicy.TrackValue(TrackFile.DEGRADED, refused);
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
@@ -209,16 +209,16 @@ public final class TrackUpdater {
     }
   }
 
-  private TrackPolicy.Rank rankAmongMembers(MemberReadiness own) {
+  private TrackPolicy.ReadinessRank rankAmongMembers(MemberReadiness own) {
     if (!vipFollowsLeader || own.problems().isEmpty()) {
-      return TrackPolicy.Rank.BEST;
+      return TrackPolicy.ReadinessRank.BEST;
     }
     if (transfers.canOtherMemberServeMore()) {
-      return TrackPolicy.Rank.SERVES_FEWER_CLIENTS;
+      return TrackPolicy.ReadinessRank.SERVES_FEWER_CLIENTS;
     }
     return successors.hasCandidateWhere(other -> Ranking.isBetter(other, own))
-        ? TrackPolicy.Rank.BEHIND
-        : TrackPolicy.Rank.BEST;
+        ? TrackPolicy.ReadinessRank.BEHIND
+        : TrackPolicy.ReadinessRank.BEST;
   }
 
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
@@ -233,7 +233,7 @@ public final class TrackUpdater {
             "this member was just elected, but does not take the VIP yet because the current VIP"
                 + " holder may still be healthy");
       }
-      hold.onServing();
+      hold.onEntitledToVip();
       return own;
     }
     VipHold.VipLocation where =
@@ -273,7 +273,7 @@ public final class TrackUpdater {
 
   /** Returns the longest time for which this member keeps the VIP for the next leader. */
   public Duration maxVipHoldTime() {
-    return hold.limit();
+    return hold.maxHoldTime();
   }
 
   /**
@@ -320,8 +320,8 @@ public final class TrackUpdater {
         : "without a quorum, this member cannot tell which member serves clients";
   }
 
-  private @Nullable String describeCaveat() {
-    String left = unrestorableRecords.describe();
+  private @Nullable String describeLimitationOfReadyLeader() {
+    String left = unrestorableRecords.describeUnrestorableRecords();
     if (left != null) {
       return "this member does not restore " + left;
     }

@@ -38,7 +38,7 @@ final class VipHold {
     this.limit = deadline.plus(PREEMPTION_TIMEOUT);
   }
 
-  Duration limit() {
+  Duration maxHoldTime() {
     return limit;
   }
 
@@ -46,7 +46,7 @@ final class VipHold {
    * Records that this member's own state entitles it to the VIP, so that it may keep the VIP
    * briefly after stepping down.
    */
-  void onServing() {
+  void onEntitledToVip() {
     served = true;
     sinceNanos = null;
     promotedNanos = null;

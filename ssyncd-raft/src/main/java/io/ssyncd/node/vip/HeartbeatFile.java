@@ -54,17 +54,17 @@ public final class HeartbeatFile {
         log.warn("Cannot write {}, so keepalived cannot detect a hung daemon: {}", file, "" + e);
       }
       failing = true;
-      remove();
+      deleteFileQuietly();
     }
   }
 
   /** Removes the file and ignores later heartbeats. */
   public void close() {
     closed = true;
-    remove();
+    deleteFileQuietly();
   }
 
-  private void remove() {
+  private void deleteFileQuietly() {
     try {
       Files.deleteIfExists(file);
     } catch (IOException e) {

@@ -117,17 +117,17 @@ public final class TrackFile {
   /** Writes a new value to the track file. Does nothing after {@link #close}. */
   public synchronized void write(int value) {
     if (!closed) {
-      replace(value);
+      writeValueOrWarn(value);
     }
   }
 
   /** Writes the value that applies after the daemon has exited, and ignores later writes. */
   public synchronized void close() {
-    replace(valueAfterExit.getAsInt());
+    writeValueOrWarn(valueAfterExit.getAsInt());
     closed = true;
   }
 
-  private void replace(int value) {
+  private void writeValueOrWarn(int value) {
     writingSince = System.nanoTime();
     try {
       Path directory = file.getParent();

@@ -127,7 +127,7 @@ public final class VipWatch {
     if (!addresses.isEmpty()) {
       checkInterfaces();
     } else if (states != null) {
-      applyVrrpState(states.isAnyMaster());
+      updateLocationFromVrrpState(states.isAnyMaster());
     }
     if (before != location) {
       log.info("This host {} the VIP.", location == Location.HERE ? "holds" : "does not hold");
@@ -155,7 +155,7 @@ public final class VipWatch {
     }
   }
 
-  private void applyVrrpState(@Nullable Boolean master) {
+  private void updateLocationFromVrrpState(@Nullable Boolean master) {
     location = master == null ? Location.UNKNOWN : master ? Location.HERE : Location.ELSEWHERE;
     warning =
         master != null

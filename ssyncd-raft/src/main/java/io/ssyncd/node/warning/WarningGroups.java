@@ -88,7 +88,8 @@ public final class WarningGroups {
     return all.stream()
         .filter(
             cause ->
-                haveSameField(WarningField.MEMBER, cause, effect) && explains(cause, entry, effect))
+                haveSameField(WarningField.MEMBER, cause, effect)
+                    && isCauseOf(cause, entry, effect))
         .min(Comparator.comparing(cause -> !preventsWrites(cause)))
         .orElse(null);
   }
@@ -98,7 +99,7 @@ public final class WarningGroups {
    * catalogue entry is {@code entry}. Both warnings concern the same member. The cause relation
    * must have no cycles.
    */
-  private static boolean explains(Warning cause, WarningCatalogue entry, Warning effect) {
+  private static boolean isCauseOf(Warning cause, WarningCatalogue entry, Warning effect) {
     boolean sameSubject = haveSameField(WarningField.SUBJECT, cause, effect);
     return switch (entry) {
       case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
@@ -108,12 +109,12 @@ public final class WarningGroups {
       case MEMBER_UNPREPARED -> WarningCatalogue.NOT_READY.matches(cause);
       case NOT_READY ->
           WarningCatalogue.MEMBER_UNREACHABLE.matches(cause)
-              || (sameSubject && explainsUnreadiness(cause));
+              || (sameSubject && canCauseNotReadyWarning(cause));
       default -> false;
     };
   }
 
-  private static boolean explainsUnreadiness(Warning cause) {
+  private static boolean canCauseNotReadyWarning(Warning cause) {
     return WarningCatalogue.severityOf(cause).isUnhealthy()
         && !WarningCatalogue.NOT_READY.matches(cause)
         && !WarningCatalogue.MEMBER_UNPREPARED.matches(cause);

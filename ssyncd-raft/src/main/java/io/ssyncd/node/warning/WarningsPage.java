@@ -64,7 +64,7 @@ public final class WarningsPage {
         .append("\n-->\n")
         .append(INTRODUCTION);
     for (WarningField field : WarningField.values()) {
-      appendRow(page, field.key(), codesWith(field), field.meaning());
+      appendRow(page, field.key(), formatWarningCodesWithField(field), field.meaning());
     }
     for (WarningTopic topic : WarningTopic.values()) {
       page.append("\n## ")
@@ -85,7 +85,7 @@ public final class WarningsPage {
     return page.toString();
   }
 
-  private static String codesWith(WarningField field) {
+  private static String formatWarningCodesWithField(WarningField field) {
     String codes =
         Arrays.stream(WarningCatalogue.values())
             .filter(entry -> entry.fields().contains(field))

@@ -35,13 +35,13 @@ final class PackedSegment {
    * @param length the total length of those records in bytes
    */
   static byte[] allocate(long generation, int records, int length) {
-    byte[] segment = new byte[withSpareCapacity(SLOTS_AT + records * SLOT_BYTES + length)];
+    byte[] segment = new byte[addSpareCapacity(SLOTS_AT + records * SLOT_BYTES + length)];
     LONG.set(segment, 0, generation);
     return segment;
   }
 
   /** Adds one sixth to the needed size, so that not every insert reallocates the segment. */
-  private static int withSpareCapacity(int needed) {
+  private static int addSpareCapacity(int needed) {
     return needed + needed / 6;
   }
 
@@ -68,7 +68,7 @@ final class PackedSegment {
     return (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
   }
 
-  private static int distanceFromEnd(byte[] segment, int recordIndex) {
+  private static int recordDistanceFromArrayEnd(byte[] segment, int recordIndex) {
     return recordIndex < 0
         ? 0
         : (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
@@ -80,30 +80,32 @@ final class PackedSegment {
   }
 
   static int recordOffset(byte[] segment, int recordIndex) {
-    return segment.length - distanceFromEnd(segment, recordIndex);
+    return segment.length - recordDistanceFromArrayEnd(segment, recordIndex);
   }
 
   static int recordLength(byte[] segment, int recordIndex) {
-    return distanceFromEnd(segment, recordIndex) - distanceFromEnd(segment, recordIndex - 1);
+    return recordDistanceFromArrayEnd(segment, recordIndex)
+        - recordDistanceFromArrayEnd(segment, recordIndex - 1);
   }
 
   /** Returns the total length of the records, excluding the header and the slots. */
   static int usedBytes(byte[] segment) {
-    return distanceFromEnd(segment, recordCount(segment) - 1);
+    return recordDistanceFromArrayEnd(segment, recordCount(segment) - 1);
   }
 
   /** Returns the index of the record with the given key, or -1 if there is none. */
   static int find(byte[] segment, int hash, byte[] key, int keyLength) {
     int count = recordCount(segment);
     for (int i = 0; i < count; i++) {
-      if (keyHashAt(segment, i) == hash && beginsWith(segment, i, key, keyLength)) {
+      if (keyHashAt(segment, i) == hash && recordStartsWith(segment, i, key, keyLength)) {
         return i;
       }
     }
     return -1;
   }
 
-  private static boolean beginsWith(byte[] segment, int recordIndex, byte[] key, int keyLength) {
+  private static boolean recordStartsWith(
+      byte[] segment, int recordIndex, byte[] key, int keyLength) {
     int at = recordOffset(segment, recordIndex);
     return recordLength(segment, recordIndex) >= keyLength
         && Arrays.equals(segment, at, at + keyLength, key, 0, keyLength);
@@ -111,7 +113,7 @@ final class PackedSegment {
 
   static boolean recordEquals(byte[] segment, int recordIndex, byte[] other, int length) {
     return recordLength(segment, recordIndex) == length
-        && beginsWith(segment, recordIndex, other, length);
+        && recordStartsWith(segment, recordIndex, other, length);
   }
 
   static byte[] add(byte[] segment, int hash, byte[] from, int at, int length) {
@@ -154,7 +156,7 @@ final class PackedSegment {
       System.arraycopy(
           segment, first, segment, first - by, recordOffset(segment, recordIndex) - first);
       for (int i = recordIndex; i < recordCount(segment); i++) {
-        writeSlot(segment, i, keyHashAt(segment, i), distanceFromEnd(segment, i) + by);
+        writeSlot(segment, i, keyHashAt(segment, i), recordDistanceFromArrayEnd(segment, i) + by);
       }
     }
   }
@@ -168,7 +170,7 @@ final class PackedSegment {
     if (needed <= segment.length && needed >= segment.length / 2) {
       return segment;
     }
-    byte[] sized = new byte[withSpareCapacity(needed)];
+    byte[] sized = new byte[addSpareCapacity(needed)];
     System.arraycopy(segment, 0, sized, 0, SLOTS_AT + recordCount(segment) * SLOT_BYTES);
     int used = usedBytes(segment);
     System.arraycopy(segment, segment.length - used, sized, sized.length - used, used);

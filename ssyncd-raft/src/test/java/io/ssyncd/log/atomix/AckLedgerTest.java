@@ -148,7 +148,7 @@ class AckLedgerTest {
 
   /** A follower that receives a snapshot restarts its log after the snapshot's index. */
   @Test
-  void aLogMayBeginAfterASnapshot() throws Exception {
+  void restartsWithLogThatBeginsAfterSnapshotIndex() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
       Snapshot snapshot =

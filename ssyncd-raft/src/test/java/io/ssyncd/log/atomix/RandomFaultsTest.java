@@ -30,7 +30,10 @@ class RandomFaultsTest {
         String.format(
             "mvn -B -ntp -pl ssyncd-raft -Dtest=RandomFaultsTest#%s%s -Dssyncd.seed=%d"
                 + " -Dssyncd.random.steps=%d test",
-            test, test.equals("everyday") ? "" : " -Dssyncd.tests=all", seed, steps);
+            test,
+            test.equals("invariantsHoldDuringShortRun") ? "" : " -Dssyncd.tests=all",
+            seed,
+            steps);
     try (RandomFaultRun run =
         new RandomFaultRun(
             directory, members, RandomRecords.withRepeatingKeys(KEYS, seed), replay)) {
@@ -47,20 +50,35 @@ class RandomFaultsTest {
    * another seed.
    */
   @Test
-  void everyday() throws Exception {
-    run(directory, 3, steps(600), Long.getLong("ssyncd.seed", DEFAULT_SEED), "everyday");
+  void invariantsHoldDuringShortRun() throws Exception {
+    run(
+        directory,
+        3,
+        steps(600),
+        Long.getLong("ssyncd.seed", DEFAULT_SEED),
+        "invariantsHoldDuringShortRun");
   }
 
   @Test
   @Tag("share-3")
-  void threeMembersForMinutes() throws Exception {
-    run(directory, 3, steps(1500), RandomRecords.seedOfThisRun(), "threeMembersForMinutes");
+  void invariantsHoldDuringLongRunWithThreeMembers() throws Exception {
+    run(
+        directory,
+        3,
+        steps(1500),
+        RandomRecords.seedOfThisRun(),
+        "invariantsHoldDuringLongRunWithThreeMembers");
   }
 
   @Test
   @Tag("share-3")
-  void fiveMembersForMinutes() throws Exception {
-    run(directory, 5, steps(1500), RandomRecords.seedOfThisRun(), "fiveMembersForMinutes");
+  void invariantsHoldDuringLongRunWithFiveMembers() throws Exception {
+    run(
+        directory,
+        5,
+        steps(1500),
+        RandomRecords.seedOfThisRun(),
+        "invariantsHoldDuringLongRunWithFiveMembers");
   }
 
   /**
@@ -81,7 +99,9 @@ class RandomFaultsTest {
           five ? 5 : 3,
           steps(2000),
           seed + round,
-          five ? "fiveMembersForMinutes" : "threeMembersForMinutes");
+          five
+              ? "invariantsHoldDuringLongRunWithFiveMembers"
+              : "invariantsHoldDuringLongRunWithThreeMembers");
     }
   }
 }

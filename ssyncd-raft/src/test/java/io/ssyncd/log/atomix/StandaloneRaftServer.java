@@ -168,7 +168,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
-            new GuardedLogWriter.Guards(
+            new GuardedLogWriter.WriteCollaborators(
                 new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
                 end,
                 ledger,
@@ -184,7 +184,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             () -> false,
             new CommitIndexNotifier(context, guards::sendUntrackedAppend),
             lastContact));
-    taker = new SnapshotTaker(context, type.replica(), files, Long.MAX_VALUE, halt);
+    taker = new SnapshotTaker(context, type.stateMachineAdapter(), files, Long.MAX_VALUE, halt);
     new ServerThread(context)
         .runAndWait(
             () -> {

@@ -31,7 +31,7 @@ class DiskErrorsTest {
   }
 
   @Test
-  void recognisesAFailedReadAtAnyDepth() {
+  void recognisesReadErrorAnywhereInExceptionCauseChain() {
     assertThat(DiskErrors.isCausedByDiskError(readErrorViaChannel(UNREADABLE))).isTrue();
     Throwable wrapped = new Exception(new RuntimeException(readErrorViaStream(UNREADABLE)));
     assertThat(DiskErrors.isCausedByDiskError(wrapped)).isTrue();
@@ -44,7 +44,7 @@ class DiskErrorsTest {
   }
 
   @Test
-  void ignoresWrongPaths() throws IOException {
+  void invalidPathIsNotADiskError() throws IOException {
     Path belowAFile = Files.createFile(directory.resolve("file")).resolve("below");
     for (Path wrong : new Path[] {directory, directory.resolve("missing"), belowAFile}) {
       assertThat(readErrorViaChannel(wrong))
@@ -59,7 +59,7 @@ class DiskErrorsTest {
   }
 
   @Test
-  void ignoresDamagedContents() {
+  void checksumMismatchIsNotADiskError() {
     assertThat(DiskErrors.isCausedByDiskError(new IOException("its checksum is wrong"))).isFalse();
   }
 }

@@ -29,12 +29,12 @@ class ChildProcessTest {
     Path file = directory.resolve("output");
     try (ChildProcess child =
         shell("cat; pwd; echo $LC_ALL $A $B >&2")
-            .inRootDirectory()
-            .inCLocale()
+            .runInRootDirectory()
+            .useCLocale()
             .withEnvironmentVariable("A", "a")
             .withEnvironmentVariable("B", "b")
             .editEnvironment(environment -> environment.remove("B"))
-            .withoutInput()
+            .readInputFromDevNull()
             .mergeErrorsIntoOutput()
             .outputTo(file)
             .start()) {
@@ -44,7 +44,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void removesSystemdVariablesOnlyFromTrackedPrograms() throws Exception {
+  void removesSystemdEnvironmentVariablesOnlyIfDescendantsAreTracked() throws Exception {
     ProcessLauncher launcher =
         shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();
@@ -66,7 +66,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void closeKillsOrphansOfATrackedProgram() throws Exception {
+  void closeKillsOrphanedProcessesIfDescendantsAreTracked() throws Exception {
     Path orphan;
     try (ChildProcess child = shell("sleep 1000 >/dev/null & echo $!").trackDescendants().start()) {
       orphan = Path.of("/proc", child.process().inputReader(UTF_8).readLine(), "exe");
@@ -77,9 +77,9 @@ class ChildProcessTest {
   }
 
   @Test
-  void closeLeavesAReleasedProgramRunning() throws Exception {
+  void closeDoesNotKillProcessAfterReleaseWasCalled() throws Exception {
     ChildProcess child = shell("exec cat").trackDescendants().start();
-    child.release();
+    child.leaveRunning();
     child.killAfter(Duration.ZERO);
     child.close();
     child.process().getOutputStream().close();

@@ -28,7 +28,7 @@ class ReplicaFreshnessTest {
       first.recordIfUpToDate(ALONE, 9);
       first.saveIfDue();
       assertThat(new ReplicaFreshness(data).ageMs()).isGreaterThan(Duration.ofHours(23).toMillis());
-      assertThat(new ReplicaFreshness(data).index()).isZero();
+      assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isZero();
     }
   }
 
@@ -40,7 +40,7 @@ class ReplicaFreshnessTest {
       first.recordIfUpToDate(CURRENT, 8);
       first.saveIfDue();
       assertThat(new ReplicaFreshness(data).ageMs()).isLessThan(Duration.ofHours(1).toMillis());
-      assertThat(new ReplicaFreshness(data).index()).isEqualTo(8);
+      assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isEqualTo(8);
     }
   }
 }

@@ -43,7 +43,7 @@ class LeaderClockOffsetTest {
   }
 
   private void recordOffset() {
-    reportedOffsetsMs.add(clock.aheadMs());
+    reportedOffsetsMs.add(clock.leaderClockAheadMs());
   }
 
   private static ClusterMemberView.MemberInfo member(
@@ -93,9 +93,9 @@ class LeaderClockOffsetTest {
   @Test
   void usesTheClockOffsetOfTheIngestingLeader() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.aheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
     observeIngestingLeader("b", Duration.ofSeconds(-2));
-    assertThat(clock.aheadMs()).isEqualTo(-2_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(-2_000);
     assertThat(reportedOffsetsMs).containsExactly(30_000L, -2_000L);
   }
 
@@ -103,13 +103,13 @@ class LeaderClockOffsetTest {
   void ignoresTheClockOfALeaderThatIsNotIngestingYet() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.update(List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
-    assertThat(clock.aheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
   }
 
   @Test
   void offsetWithinTheMeasurementErrorCountsAsZero() {
     observeIngestingLeader("a", LeaderClockOffset.MIN_CORRECTION);
-    assertThat(clock.aheadMs()).isZero();
+    assertThat(clock.leaderClockAheadMs()).isZero();
     assertThat(reportedOffsetsMs).isEmpty();
   }
 
@@ -128,10 +128,10 @@ class LeaderClockOffsetTest {
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.
     observeNoLeader("a", Duration.ZERO);
-    assertThat(clock.aheadMs()).isEqualTo(30_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(30_000);
     wallMs += 10_000;
     observeNoLeader("a", Duration.ofSeconds(-10));
-    assertThat(clock.aheadMs()).as("ours was set 10 s forward").isEqualTo(20_000);
+    assertThat(clock.leaderClockAheadMs()).as("ours was set 10 s forward").isEqualTo(20_000);
   }
 
   @Test
@@ -139,9 +139,9 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.switchToLocalClock();
     observeNoLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.aheadMs()).isZero();
+    assertThat(clock.leaderClockAheadMs()).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.aheadMs()).isEqualTo(3_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(3_000);
   }
 
   /**
@@ -153,11 +153,11 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.aheadMs()).isZero();
+    assertThat(clock.leaderClockAheadMs()).isZero();
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.aheadMs()).isZero();
+    assertThat(clock.leaderClockAheadMs()).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.aheadMs()).as("of the next one").isEqualTo(3_000);
+    assertThat(clock.leaderClockAheadMs()).as("of the next one").isEqualTo(3_000);
   }
 
   /**
@@ -184,7 +184,7 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     wallMs += 10_000;
     observeIngestingLeader("a", Duration.ofSeconds(20));
-    assertThat(clock.aheadMs()).isEqualTo(20_000);
+    assertThat(clock.leaderClockAheadMs()).isEqualTo(20_000);
   }
 
   /**

@@ -24,7 +24,7 @@ class CpuBudgetTest {
   }
 
   @Test
-  void concurrentCostsAddUp() {
+  void cpuUsageOfConcurrentTasksIsSummed() {
     CpuBudget budget = new CpuBudget(50);
     long now = System.nanoTime();
     budget.recordUsage(SECOND, now);

@@ -123,7 +123,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void forgettingAFailedStateClearsTheWarningButStillRequiresAWrite() {
+  void resettingFailedSinkClearsWarningButSinkStillNeedsWrite() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
     feed.health().resetIfInState(SinkState.FAILED);
@@ -145,7 +145,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void onlyThePromotionUpdatesTheSinkStateWhileItWrites() throws Exception {
+  void operatorWriteDoesNotChangeSinkStateDuringPromotionWrite() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
@@ -167,7 +167,7 @@ class LocalFeedTest {
   /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
-  void writeTimeoutIsAFailureForEveryRequester(FeedWriter.Purpose purpose) {
+  void timedOutWriteFailsRegardlessOfWritePurpose(FeedWriter.Purpose purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());

@@ -20,17 +20,17 @@ class MergeThrottleTest {
   }
 
   @Test
-  void aBusyProxyIsWrittenOncePerPeriod() {
+  void limitsWritesOfForwardedSessionsToBusyProxyToSixPerHour() {
     assertThat(writesOfAnHourOfProbes(1_000)).isEqualTo(6);
   }
 
   @Test
-  void aProxyThatOnlyGetsHealthChecksIsAlwaysWritten() {
+  void doesNotThrottleWritesToProxyThatGetsOnlyHealthChecks() {
     assertThat(writesOfAnHourOfProbes(1)).isEqualTo(360);
   }
 
   @Test
-  void aHandoverIsWrittenAtOnceAndLaterMergesWhenTheTrafficEnds() {
+  void allowsInitialBurstOfWritesThenThrottlesUntilProxyTrafficStops() {
     for (int second = 1; second <= 10; second++) {
       assertThat(allows(second * 1_000L, second)).isTrue();
     }

@@ -64,9 +64,9 @@ class SinkBacklogTest {
   }
 
   @Test
-  void afterASnapshotAnyRecordMayBeMissing() {
+  void backlogContainsAllRecordsAfterSnapshotReplacesReplicatedState() {
     write(0, 0);
-    backlog.onTableReplaced();
+    backlog.onStateReplacedBySnapshot();
     assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
 
     write(0, 0);
@@ -107,7 +107,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void theReadBackIsNotPartOfTheEstimate() {
+  void writeTimeEstimateExcludesReadBackVerification() {
     SinkBacklog.Write write = backlog.onWriteStarted(0);
     Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);

@@ -98,7 +98,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void discardsALeadingStaleBatchOnceANewerEpochAppears() {
+  void discardsStaleBatchAtStartOfLogOnceBatchOfNewerEpochAppears() {
     scan.restartAt(100);
     sequence = 5;
     processBatch(101, 50, put(1, 10));
@@ -202,7 +202,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void labellingASessionKeepsItsOrigin() {
+  void changingSessionKeyFromPositionToLabelKeepsOriginatingLogEntry() {
     scan = aliasedScan(1, LABELLED);
     openEpoch(1);
     processBatch(2, 1, put(1, 10));
@@ -220,7 +220,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void deletingAPositionalKeyOlderThanTheLogIsNotListed() {
+  void omitsDeletionOfSessionsOldPositionalKeyIfCreationWasCompacted() {
     scan = aliasedScan(100, LABELLED);
     sequence = 41;
     processBatch(120, 7, labelled(1, 10));

@@ -46,10 +46,10 @@ class FeedIntakeTest {
     assertThat(intake.offer(put("k3", 2))).isTrue();
     assertThat(counters.overflows()).isEqualTo(1);
     assertThat(counters.depth()).isEqualTo(8);
-    assertThat(intake.pollOverflowRecovered()).isFalse();
+    assertThat(intake.getAndClearResyncDue()).isFalse();
     assertThat(drainOneBatch(intake)).isTrue();
-    assertThat(intake.pollOverflowRecovered()).isTrue();
-    assertThat(intake.pollOverflowRecovered()).isFalse();
+    assertThat(intake.getAndClearResyncDue()).isTrue();
+    assertThat(intake.getAndClearResyncDue()).isFalse();
     assertThat(intake.offer(put("new", 1))).isTrue();
     assertThat(wakeUps).isEqualTo(10);
   }
@@ -73,9 +73,9 @@ class FeedIntakeTest {
     while (taken < 10_000 && intake.offer(entry(taken, RecentEntry.MAX_STAMPS))) {
       taken++;
     }
-    assertThat(intake.pollOverflowRecovered()).isFalse();
+    assertThat(intake.getAndClearResyncDue()).isFalse();
     int batches = 0;
-    while (!intake.pollOverflowRecovered()) {
+    while (!intake.getAndClearResyncDue()) {
       assertThat(drainOneBatch(intake)).isTrue();
       batches++;
     }

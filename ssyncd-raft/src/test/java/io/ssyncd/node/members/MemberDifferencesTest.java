@@ -46,7 +46,7 @@ class MemberDifferencesTest {
   }
 
   @Test
-  void eachDifferenceIsNamed() {
+  void warningListsEveryDifferenceBetweenConfiguredAndActualMembers() {
     Warning warning =
         MemberDifferences.warning(
                 CONFIG,

@@ -169,7 +169,7 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void carriesTheReleaseInAFieldOfItsOwn() {
+  void encodesSoftwareVersionInSeparateOptionalField() {
     byte[] withRelease = {1, 17, 0, 4, 3, '1', '.', '1'};
 
     MemberStatusMessage read = MemberStatusCodec.decode(withRelease);

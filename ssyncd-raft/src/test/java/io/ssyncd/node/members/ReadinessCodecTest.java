@@ -32,12 +32,12 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void keepsEveryField() {
+  void allReadinessFieldsSurviveEncodeDecodeRoundTrip() {
     assertThat(roundTrip(MIXED)).isEqualTo(MIXED);
   }
 
   @Test
-  void keepsTheWorstSubjectsAndCountsTheRest() {
+  void oversizedReadinessKeepsMostSevereProblemsAndCountsOmittedOnes() {
     Map<String, Readiness> subjects = new TreeMap<>();
     for (int i = 0; i < 256; i++) {
       subjects.put("http farm-" + i, Readiness.notReady("ä".repeat(200)));

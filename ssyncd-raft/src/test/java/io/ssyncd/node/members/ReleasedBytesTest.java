@@ -46,7 +46,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void encodesTheSameBytesAndComputesTheSameDigests(String release) throws Exception {
+  void encodingsAndDigestsMatchThoseOfEarlierReleases(String release) throws Exception {
     Map<String, String> encodings = new WireSamples(release).encodings();
     if (release.equals(WireSamples.FIRST_RELEASE)) {
       encodings.merge("notice", OLD_CONFIGURATION_FIELD, String::concat);
@@ -56,7 +56,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void decodesEntries(String release) throws Exception {
+  void decodesLogEntriesOfEarlierReleases(String release) throws Exception {
     for (Map.Entry<String, Entry> sample : new WireSamples(release).entries().entrySet()) {
       assertThat(EntryCodec.decode(bytes(release, sample.getKey())))
           .as(sample.getKey())
@@ -77,7 +77,7 @@ class ReleasedBytesTest {
 
   @ParameterizedTest
   @MethodSource("releases")
-  void readsTheSnapshotIntoTheSameTable(String release) throws Exception {
+  void snapshotOfEarlierReleaseRestoresRecordedState(String release) throws Exception {
     SessionTable table = WireSamples.emptyTable();
     table.readSnapshot(new ByteArrayInputStream(bytes(release, "snapshot")));
     assertThat(table.digest()).isEqualTo(recorded(release).getProperty("digest"));

@@ -15,7 +15,7 @@ class OutboxTest {
     assertThat(outbox.put(session("c", 1))).isFalse();
     assertThat(outbox.put(session("a", 2))).isTrue();
     assertThat(outbox.peek(9)).containsExactly(session("a", 2), session("b", 1));
-    assertThat(outbox.overflows()).isEqualTo(1);
+    assertThat(outbox.overflowCount()).isEqualTo(1);
   }
 
   @Test

@@ -33,45 +33,45 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void waitsForTheHoldDownAlthoughTheBacklogChanges() {
+  void changeOfBacklogSizeDoesNotRestartHandoverHoldDown() {
     HandoverPolicy policy = policy(true);
     policy.observe(member(FILLING, READY), true, 0);
     assertThat(policy.wouldYieldTo(GOOD)).isTrue();
-    assertThat(policy.isHandoverDueTo(GOOD)).isFalse();
+    assertThat(policy.shouldHandOverNowTo(GOOD)).isFalse();
 
     Readiness smaller = Readiness.catchingUp("filling", 20_000, Duration.ofSeconds(4));
     policy.observe(member(smaller, READY), true, SECOND);
-    assertThat(policy.isHandoverDueTo(GOOD)).isTrue();
+    assertThat(policy.shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
-  void aProblemFromBeforeTheElectionNeedsNoFurtherHoldDown() {
+  void leaderHandsOverImmediatelyIfProblemPredatesElection() {
     HandoverPolicy policy = policy(true);
     policy.observe(member(READY, DEAD), false, 0);
     policy.observe(member(FILLING, DEAD), true, 10 * SECOND);
 
-    assertThat(policy.isHandoverDueTo(GOOD)).isTrue();
+    assertThat(policy.shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
   void keepsLeadershipForABacklogThatIsAlmostWritten() {
     Readiness almost = Readiness.catchingUp("filling", 100, Duration.ofMillis(20));
 
-    assertThat(leaderWith(member(almost, READY), true).isHandoverDueTo(GOOD)).isFalse();
+    assertThat(leaderWith(member(almost, READY), true).shouldHandOverNowTo(GOOD)).isFalse();
   }
 
   @Test
-  void aLeaderThatRefillsDoesNotYieldToAStandbyThatWritesOnPromotion() {
+  void leaderRestoringSessionsDoesNotHandOverToMemberWithoutStandbySync() {
     MemberReadiness onPromotion = member(FILLING.asDeliberate(), READY);
 
-    assertThat(leaderWith(member(FILLING, READY), true).isHandoverDueTo(onPromotion)).isFalse();
-    assertThat(leaderWith(member(DEAD, READY), true).isHandoverDueTo(onPromotion)).isTrue();
+    assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
+    assertThat(leaderWith(member(DEAD, READY), true).shouldHandOverNowTo(onPromotion)).isTrue();
   }
 
   @Test
-  void onlyMissingSessionEventsMoveLeadershipIfClientsDoNotFollow() {
-    assertThat(leaderWith(member(DEAD, READY), false).isHandoverDueTo(GOOD)).isFalse();
-    assertThat(leaderWith(member(DEAF, READY), false).isHandoverDueTo(GOOD)).isTrue();
+  void onlyMissingSessionEventsCauseHandoverIfVipDoesNotFollowLeader() {
+    assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
+    assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
@@ -89,7 +89,7 @@ class HandoverPolicyTest {
    * different readiness as the leader.
    */
   @Test
-  void leadershipAlwaysSettles() {
+  void handoversEventuallyStopInRandomClusters() {
     long seed = Long.getLong("ssyncd.seed", 32);
     System.out.println("seed " + seed);
     Random random = new Random(seed);
@@ -156,7 +156,10 @@ class HandoverPolicyTest {
         int successor =
             IntStream.range(0, policies.size())
                 .filter(
-                    i -> i != leader && !ledRecently(i) && policy.isHandoverDueTo(following.get(i)))
+                    i ->
+                        i != leader
+                            && !ledRecently(i)
+                            && policy.shouldHandOverNowTo(following.get(i)))
                 .boxed()
                 .max((a, b) -> Ranking.SUCCESSOR_ORDER.compare(following.get(a), following.get(b)))
                 .orElse(leader);

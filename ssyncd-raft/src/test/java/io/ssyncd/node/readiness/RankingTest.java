@@ -32,7 +32,7 @@ class RankingTest {
         if (Ranking.isBetter(a, b)) {
           assertThat(Ranking.isBetter(b, a)).as("%s and %s", a, b).isFalse();
           assertThat(Ranking.SUCCESSOR_ORDER.compare(a, b)).as("%s and %s", a, b).isPositive();
-          assertThat(Ranking.isWorseTarget(a, b)).as("%s and %s", a, b).isFalse();
+          assertThat(Ranking.isTargetWorseThanLeader(a, b)).as("%s and %s", a, b).isFalse();
           assertThat(members)
               .filteredOn(c -> Ranking.isBetter(b, c))
               .allMatch(c -> Ranking.isBetter(a, c));
@@ -57,7 +57,7 @@ class RankingTest {
 
     assertThat(Ranking.isBetter(noFarm, noMaps)).isFalse();
     assertThat(Ranking.isBetter(noMaps, noFarm)).isFalse();
-    assertThat(Ranking.isWorseTarget(noFarm, noMaps)).isTrue();
+    assertThat(Ranking.isTargetWorseThanLeader(noFarm, noMaps)).isTrue();
   }
 
   @Test
@@ -66,7 +66,7 @@ class RankingTest {
     MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
 
     assertThat(Ranking.hasFewerOutages(noFarm, noVip)).isTrue();
-    assertThat(Ranking.isWorseTarget(noFarm, noVip)).isFalse();
+    assertThat(Ranking.isTargetWorseThanLeader(noFarm, noVip)).isFalse();
     assertThat(Ranking.SUCCESSOR_ORDER.compare(noFarm, noVip)).isPositive();
   }
 
@@ -80,11 +80,11 @@ class RankingTest {
   }
 
   @Test
-  void deliberateCostsAndClusterFaultsMakeNoMemberWorse() {
+  void configuredLimitationsAndClusterWideFaultsDoNotMakeMemberStrictlyWorse() {
     MemberReadiness planned = member(DEAD.asDeliberate(), FILLING.asDeliberate());
 
     assertThat(Ranking.isBetter(GOOD, planned)).isFalse();
-    assertThat(Ranking.isWorseTarget(planned, GOOD)).isFalse();
+    assertThat(Ranking.isTargetWorseThanLeader(planned, GOOD)).isFalse();
     assertThat(Ranking.SUCCESSOR_ORDER.compare(GOOD, planned)).isPositive();
     assertThat(Ranking.isBetter(GOOD, GOOD.with(MemberReadiness.CLUSTER, DEAD))).isFalse();
   }

@@ -18,7 +18,7 @@ class LeaderChangeHistoryTest {
   }
 
   @Test
-  void aChangeIsTimedUntilTheNewLeaderIngests() {
+  void recordsTimeFromLeaderChangeUntilNewLeaderStartsReplicating() {
     observe("a", 1, NodeState.INGESTING);
     observe(null, 2, null);
     observe("b", 2, NodeState.ELECTED);

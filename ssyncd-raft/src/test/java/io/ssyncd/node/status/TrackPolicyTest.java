@@ -10,7 +10,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.status.TrackPolicy.Rank;
+import io.ssyncd.node.status.TrackPolicy.ReadinessRank;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -58,7 +58,7 @@ class TrackPolicyTest {
   private static final PromotionState.View FOLLOWER = view(NodeState.FOLLOWER, false, 0, false);
 
   @Test
-  void aLeaderIsReadyWhenVerifiedAndDegradedWhenLate() {
+  void leaderIsReadyAfterRestoringRecordsAndDegradedIfDeadlinePassesFirst() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
     assertThat(value(policy, view(NodeState.WRITING, true, 0, false), leading, SECOND))
@@ -93,7 +93,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void withoutAQuorumTheGateOpensAfterTheDeadlineOrALocalRestore() {
+  void memberWithoutQuorumMayTakeVipAfterDeadlineOrRestoringLocalReplica() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
@@ -130,7 +130,11 @@ class TrackPolicyTest {
   }
 
   private int trackValueWithProblem(
-      NodeConfig.Gate gate, int value, TrackPolicy.Rank rank, boolean yielding, long nowNanos) {
+      NodeConfig.Gate gate,
+      int value,
+      TrackPolicy.ReadinessRank rank,
+      boolean yielding,
+      long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
     TrackPolicy.TrackValue before = new TrackPolicy.TrackValue(value, "the promotion has finished");
@@ -145,24 +149,33 @@ class TrackPolicyTest {
   @Test
   void aLeaderThatIsNotReadyLeavesTheVipToABetterMemberUntilTheDeadline() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
-    assertThat(trackValueWithProblem(strict, 100, Rank.BEST, false, SECOND)).isEqualTo(50);
-    assertThat(trackValueWithProblem(strict, 100, Rank.BEHIND, true, SECOND)).isEqualTo(-254);
-    assertThat(trackValueWithProblem(strict, 100, Rank.BEHIND, true, 10 * SECOND)).isEqualTo(50);
-    assertThat(trackValueWithProblem(strict, 100, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEST, false, SECOND)).isEqualTo(50);
+    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, SECOND))
+        .isEqualTo(-254);
+    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, 10 * SECOND))
         .isEqualTo(50);
-    assertThat(trackValueWithProblem(strict, -254, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+    assertThat(
+            trackValueWithProblem(strict, 100, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
+        .isEqualTo(50);
+    assertThat(
+            trackValueWithProblem(strict, -254, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-254);
   }
 
   @Test
-  void thePriorityGateOrdersFollowersByReadiness() {
+  void lessReadyFollowersGetLowerTrackValuesInPriorityMode() {
     NodeConfig.Gate priority = NodeConfig.Gate.PRIORITY;
-    assertThat(trackValueWithProblem(priority, 0, Rank.BEST, false, SECOND)).isZero();
-    assertThat(trackValueWithProblem(priority, 0, Rank.BEHIND, false, SECOND)).isEqualTo(-25);
-    assertThat(trackValueWithProblem(priority, 0, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+    assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEST, false, SECOND)).isZero();
+    assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEHIND, false, SECOND))
+        .isEqualTo(-25);
+    assertThat(
+            trackValueWithProblem(priority, 0, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-50);
-    assertThat(trackValueWithProblem(priority, 100, Rank.BEHIND, false, SECOND)).isEqualTo(50);
-    assertThat(trackValueWithProblem(priority, -254, Rank.SERVES_FEWER_CLIENTS, false, SECOND))
+    assertThat(trackValueWithProblem(priority, 100, ReadinessRank.BEHIND, false, SECOND))
+        .isEqualTo(50);
+    assertThat(
+            trackValueWithProblem(
+                priority, -254, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-254);
   }
 
@@ -174,7 +187,7 @@ class TrackPolicyTest {
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(
             policy(NodeConfig.Gate.STRICT)
-                .adjustForReadiness(ready, own, Rank.BEST, false, verified, SECOND))
+                .adjustForReadiness(ready, own, ReadinessRank.BEST, false, verified, SECOND))
         .isEqualTo(ready);
   }
 

@@ -12,7 +12,7 @@ class VipHoldTest {
 
   @BeforeEach
   void markAsServing() {
-    hold.onServing();
+    hold.onEntitledToVip();
   }
 
   private boolean keepsVip(VipLocation vip, boolean successorPromoted, long ms) {
@@ -27,7 +27,7 @@ class VipHoldTest {
   }
 
   @Test
-  void endsIfThePromotedSuccessorDoesNotPreempt() {
+  void formerLeaderReleasesVipIfPromotedSuccessorDoesNotPreempt() {
     assertThat(keepsVip(VipLocation.HERE, true, 0)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 1_000)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, true, 2_000)).isTrue();
@@ -35,20 +35,20 @@ class VipHoldTest {
   }
 
   @Test
-  void endsShortlyAfterTheDeadline() {
+  void formerLeaderReleasesVipShortlyAfterPromotionDeadline() {
     assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 11_000)).isTrue();
     assertThat(keepsVip(VipLocation.HERE, false, 11_500)).isFalse();
   }
 
   @Test
-  void endsWithThePromotionIfTheVipIsNotWatched() {
+  void formerLeaderReleasesVipOnSuccessorPromotionIfVipLocationIsUnknown() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }
 
   @Test
-  void lastsOneSecondOnAMemberThatCannotServe() {
+  void formerLeaderThatCannotServeReleasesVipAfterOneSecond() {
     assertThat(hold.shouldKeepVip(VipLocation.HERE, false, false, 0)).isTrue();
     assertThat(hold.shouldKeepVip(VipLocation.HERE, false, false, Duration.ofSeconds(1).toNanos()))
         .isFalse();

@@ -19,7 +19,7 @@ class HeartbeatFileTest {
   }
 
   @Test
-  void theCheckFailsOnlyForAnOldHeartbeat() throws Exception {
+  void keepalivedCheckScriptFailsOnlyForStaleHeartbeat() throws Exception {
     Path file = directory.resolve("ready.alive");
     HeartbeatFile heartbeat = new HeartbeatFile(file);
     heartbeat.renew();

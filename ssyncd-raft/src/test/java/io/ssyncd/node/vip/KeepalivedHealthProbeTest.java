@@ -35,20 +35,20 @@ class KeepalivedHealthProbeTest {
   }
 
   @Test
-  void keepalivedCountsAsHungWhileItsGrownQueueStaysUnread() {
+  void keepalivedCountsAsHungFromVrrpQueueGrowthUntilQueueIsRead() {
     assertThat(problemAfterPolls(0, 832, 1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(0)).isNull();
   }
 
   @Test
-  void onePacketThatIsNeverReadIsNoHang() {
+  void singleUnreadVrrpPacketDoesNotCountAsKeepalivedHang() {
     assertThat(problemAfterPolls(0, 832, 832, 832)).isNull();
     assertThat(problemAfterPolls(1664, 832, 832)).isNull();
   }
 
   @Test
-  void aQueueThatWasFullBeforeTheDaemonStartedIsAHang() {
+  void fullVrrpReceiveQueueAtStartupCountsAsKeepalivedHang() {
     assertThat(problemAfterPolls(212_992)).contains("keepalived is hung");
   }
 }

@@ -24,7 +24,7 @@ class TrackFileTest {
   @TempDir Path directory;
 
   @Test
-  void valueWrittenAtExitFollowsItsSupplier() throws Exception {
+  void writesLatestConfiguredExitValueOnClose() throws Exception {
     Path file = directory.resolve("ready");
     AtomicInteger atEnd = new AtomicInteger();
     TrackFile track = new TrackFile(file, atEnd::get);
@@ -143,7 +143,7 @@ class TrackFileTest {
    * is full.
    */
   @Test
-  void theWarningStaysWhileOnlyTheBlockOfTheDeletedFileIsFree() throws Exception {
+  void fullDiskWarningPersistsIfTrackFileCanBeCreatedButNotReplaced() throws Exception {
     int mounted =
         new ProcessBuilder("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", directory.toString())
             .start()

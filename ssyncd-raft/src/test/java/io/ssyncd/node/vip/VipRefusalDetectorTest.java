@@ -32,7 +32,7 @@ class VipRefusalDetectorTest {
   }
 
   @Test
-  void aFaultCountsOnceItPersistsAndClearsWithTheNextStateChange() {
+  void reportsPersistentVrrpFaultUntilKeepalivedChangesState() {
     reportState(VrrpState.FAULT, 103);
     assertThat(reason(TrackFile.READY, Duration.ZERO)).isNull();
     assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipRefusalDetector.FAULT);
@@ -51,7 +51,7 @@ class VipRefusalDetectorTest {
   }
 
   @Test
-  void reportsAnObstacleBehindTheStrictGateUntilItIsRemoved() {
+  void reportsStoppedKeepalivedEvenWhileTrackFileForcesFault() {
     reportState(VrrpState.FAULT, 103);
     obstacle = VipRefusalDetector.NOT_RUNNING;
     assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
@@ -91,7 +91,7 @@ class VipRefusalDetectorTest {
   }
 
   @Test
-  void remembersAnEarlierLowestPriorityForAMinute() {
+  void keepsReportingVrrpPriorityOneForAMinuteAfterTrackValueIsLowered() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();

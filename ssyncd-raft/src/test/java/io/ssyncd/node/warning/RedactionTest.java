@@ -19,7 +19,7 @@ class RedactionTest {
   }
 
   @Test
-  void namesAnyOtherSubject() {
+  void redactedWarningNamesMemberAndAffectedFarm() {
     Map<String, String> fields = Map.of("member", "lb3", "subject", "http shop");
 
     Warning shown = Redaction.redactForStatusPage(new Warning("sink-failed", "secret", fields));

@@ -69,7 +69,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void anUnknownCodeDegradesTheStatus() {
+  void unknownWarningCodeHasDegradedSeverity() {
     Warning warning = new Warning("cart-store-down", "The store does not answer.");
 
     assertThat(WarningCatalogue.severityOf(warning)).isEqualTo(Severity.DEGRADED);
@@ -94,7 +94,7 @@ class WarningCatalogueTest {
    * restore sessions from it.
    */
   @Test
-  void onlyAMemberWithAReplicaIsAdvisedToWriteIt() {
+  void noQuorumWarningSuggestsLastKnownWriteOnlyIfMemberHasReplica() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
     assertThat(entry.advice(entry.with("--last-known", WarningField.LAST_KNOWN.withValue(false))))

@@ -29,7 +29,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void effectsFollowTheCauseOfTheirOwnSubjectOnly() {
+  void writeFailureIsGroupedOnlyWithCauseForSameFarm() {
     assertThat(
             groups(
                 "promotion-late lb1 cluster",
@@ -50,7 +50,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void unreadinessFollowsTheWarningThatPreventsWrites() {
+  void notReadyWarningIsGroupedWithCauseThatPreventsWrites() {
     assertThat(groups("table-slow lb1 recent", "table-missing lb1 recent", "not-ready lb1 recent"))
         .containsExactly(
             List.of("table-slow lb1 recent"),
@@ -58,7 +58,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void anUnreachableMemberExplainsAllOfItsUnreadiness() {
+  void notReadyWarningsAreGroupedWithUnreachableWarningOfSameMember() {
     assertThat(groups("not-ready lb2 nft", "member-unreachable lb2 cluster", "not-ready lb3 nft"))
         .containsExactly(
             List.of("member-unreachable lb2 cluster", "not-ready lb2 nft"),
@@ -66,7 +66,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void warningsWithDifferentAdviceStayApart() {
+  void warningsWithDifferentAdviceAreNotGrouped() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     List<Warning> warnings =
         List.of(

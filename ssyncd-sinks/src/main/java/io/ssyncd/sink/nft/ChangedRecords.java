@@ -39,7 +39,7 @@ record ChangedRecords(
    *
    * @param before the records that the last write left in the map, or empty if they are unknown
    */
-  static ChangedRecords since(
+  static ChangedRecords selectChangedSinceLastWrite(
       Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
     List<OpaqueKey> deletedKeys = new ArrayList<>();

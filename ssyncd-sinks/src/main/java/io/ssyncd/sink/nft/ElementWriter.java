@@ -80,12 +80,12 @@ final class ElementWriter {
   }
 
   /** Returns the elements that were written. Packets may have changed them since. */
-  List<Element> written() {
+  List<Element> writtenElements() {
     return written;
   }
 
   /** Returns the elements that could not be written, each with the reason. */
-  Map<Element, String> failed() {
+  Map<Element, String> failureReasonsByElement() {
     return failed;
   }
 
@@ -129,9 +129,9 @@ final class ElementWriter {
     for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
       List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
       if (mayHaveTraffic) {
-        refreshFromKernel(existingKeys(chunk));
+        refreshFromKernel(keysAlreadyInMap(chunk));
       }
-      put(selectPending(chunk), 1);
+      put(selectElementsStillToWrite(chunk), 1);
       done += chunk.size();
       isFull = full > 0;
     }
@@ -148,7 +148,7 @@ final class ElementWriter {
     }
     checkNotCancelled();
     long began = System.nanoTime();
-    List<Refusal> refusals = maps.write(map, existingKeys(batch), batch);
+    List<Refusal> refusals = maps.write(map, keysAlreadyInMap(batch), batch);
     if (refusals.isEmpty()) {
       refusedInARow = 0;
       written.addAll(batch);
@@ -160,10 +160,11 @@ final class ElementWriter {
                   each,
                   "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
-      List<Element> rest = selectPending(withoutRefused(batch, refusals));
+      List<Element> rest =
+          selectElementsStillToWrite(handleRefusalsAndSelectRetries(batch, refusals));
       int half = rest.size() / 2;
       put(rest.subList(0, half), tries + 1);
-      put(selectPending(rest.subList(half, rest.size())), tries + 1);
+      put(selectElementsStillToWrite(rest.subList(half, rest.size())), tries + 1);
     }
   }
 
@@ -185,7 +186,7 @@ final class ElementWriter {
       }
       checkNotCancelled();
       long began = System.nanoTime();
-      if (maps.write(map, existingKeys(late), late).isEmpty()) {
+      if (maps.write(map, keysAlreadyInMap(late), late).isEmpty()) {
         lateMs = millisSince(began);
       }
     }
@@ -237,7 +238,7 @@ final class ElementWriter {
     }
   }
 
-  private List<Bytes> existingKeys(List<Element> by) {
+  private List<Bytes> keysAlreadyInMap(List<Element> by) {
     return by.stream().map(Element::key).filter(existing::containsKey).toList();
   }
 
@@ -246,7 +247,7 @@ final class ElementWriter {
    * first, because in a full map a new element could otherwise take the slot that a replacement
    * needs.
    */
-  private List<Element> selectPending(List<Element> batch) {
+  private List<Element> selectElementsStillToWrite(List<Element> batch) {
     long now = System.currentTimeMillis();
     List<Element> due = new ArrayList<>(batch.size());
     List<Element> missing = new ArrayList<>(batch.size());
@@ -266,7 +267,7 @@ final class ElementWriter {
     return due;
   }
 
-  private List<Element> withoutRefused(List<Element> sent, List<Refusal> refusals)
+  private List<Element> handleRefusalsAndSelectRetries(List<Element> sent, List<Refusal> refusals)
       throws IOException {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;

@@ -60,7 +60,7 @@ final class NftDesiredElements {
             () ->
                 NftElementFormatter.formatKey(record.key())
                     + ": a newer ssyncd release wrote this element in an unknown format");
-      } else if (!hasMapType(entry.get())) {
+      } else if (!matchesMapKeyAndValueTypes(entry.get())) {
         tally.refused(Reason.TYPE_DIFFERS, () -> typeMismatchMessage(entry.get()));
       } else {
         put(entry.get());
@@ -69,7 +69,7 @@ final class NftDesiredElements {
     recent.ifPresent(clients -> addRecentClients(clients, tally));
   }
 
-  private boolean hasMapType(NftEntry entry) {
+  private boolean matchesMapKeyAndValueTypes(NftEntry entry) {
     return entry.keyType().equals(map.key()) && entry.dataType().equals(map.data());
   }
 
@@ -101,7 +101,7 @@ final class NftDesiredElements {
     for (NftEntry entry : clients.convert(map, cluster)) {
       Element known = byKey.get(entry.key());
       boolean isLater = known == null || entry.endMs() > known.endMs();
-      if (isLater && entry.usedMs() > droppedAtMs(entry)) {
+      if (isLater && entry.usedMs() > deletedFromClusterAtMs(entry)) {
         put(entry);
         convertedKeys.add(entry.element(map).key());
         taken++;
@@ -144,7 +144,7 @@ final class NftDesiredElements {
   }
 
   /** Returns whether an element with the given key should be in the map. */
-  boolean has(Bytes key) {
+  boolean containsKey(Bytes key) {
     return byKey.containsKey(key);
   }
 
@@ -154,9 +154,11 @@ final class NftDesiredElements {
    */
   boolean wasDeletedAfterLastUse(Element localElement, long nowMs) {
     NftEntry entry = NftEntry.of(map, localElement, nowMs);
-    long atMs = droppedAtMs(entry);
+    long atMs = deletedFromClusterAtMs(entry);
     if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
-      atMs = Math.max(atMs, recent.get().droppedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
+      atMs =
+          Math.max(
+              atMs, recent.get().recentEntryDeletedAtMs(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }
@@ -168,11 +170,11 @@ final class NftDesiredElements {
   boolean wasDeletedDuringWrite(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
-        && droppedAtMs(entry) != Long.MIN_VALUE
+        && deletedFromClusterAtMs(entry) != Long.MIN_VALUE
         && !convertedKeys.contains(wanted.key());
   }
 
-  private long droppedAtMs(NftEntry entry) {
+  private long deletedFromClusterAtMs(NftEntry entry) {
     return cluster
         .droppedAtMs(NftEntry.key(map.name(), map.key(), entry.key()))
         .orElse(Long.MIN_VALUE);

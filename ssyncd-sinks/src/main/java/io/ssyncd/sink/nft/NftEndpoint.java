@@ -87,7 +87,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalParts() {
-    return check.optionalParts();
+    return check.presenceOfOptionalRules();
   }
 
   @Override
@@ -131,7 +131,7 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public boolean takesIn(Scope other) {
-    return sink.importsFrom(other);
+    return sink.convertsRecordsFrom(other);
   }
 
   @Override

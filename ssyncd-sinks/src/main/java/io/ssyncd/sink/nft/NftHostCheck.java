@@ -27,7 +27,7 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
       Set<String> names = kernel.all().stream().map(MapShape::name).collect(Collectors.toSet());
       for (String glob : config.maps().unfit(names)) {
         all.add(
-            missingWarning(
+            missingMapOrSetWarning(
                 "nft.maps",
                 glob,
                 "this member can neither replicate nor restore the elements of the missing map"));
@@ -35,10 +35,11 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
       for (String set : new TreeSet<>(config.backends().values())) {
         if (!names.contains(set)) {
           all.add(
-              missingWarning("nft.backends", set, "this member cannot check which backends exist"));
+              missingMapOrSetWarning(
+                  "nft.backends", set, "this member cannot check which backends exist"));
         }
       }
-      for (String table : farmTables(names)) {
+      for (String table : tablesOfSelectedMaps(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
         if (rules != null
             && forwarding.isNeededButDisabled(rules, IpForwardingSettings.Family.IPV4)) {
@@ -62,14 +63,14 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
    * Returns the nftables tables that contain the selected maps, each in the form {@code FAMILY
    * TABLE}.
    */
-  private Set<String> farmTables(Set<String> names) {
+  private Set<String> tablesOfSelectedMaps(Set<String> names) {
     return names.stream()
         .filter(config.maps()::match)
         .map(name -> name.substring(0, name.indexOf(' ', name.indexOf(' ') + 1)))
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  private static Warning missingWarning(String key, String name, String effect) {
+  private static Warning missingMapOrSetWarning(String key, String name, String effect) {
     return WarningCatalogue.NFT_MAP_MISSING.with(
         "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
             .formatted(key, name, effect));

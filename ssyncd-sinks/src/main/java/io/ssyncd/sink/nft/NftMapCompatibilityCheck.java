@@ -59,7 +59,7 @@ final class NftMapCompatibilityCheck {
   }
 
   /** Discards the cached results for all maps except the given ones. */
-  void retain(Set<String> maps) {
+  void retainCachedResultsFor(Set<String> maps) {
     passed.keySet().retainAll(maps);
   }
 

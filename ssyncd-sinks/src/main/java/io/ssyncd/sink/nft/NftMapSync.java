@@ -109,7 +109,7 @@ final class NftMapSync {
             "the elements expired before they could be written")
         .refused(Reason.TABLE_FULL, writer.noSpaceCount(), mapFullMessage());
     writer
-        .failed()
+        .failureReasonsByElement()
         .forEach(
             (element, why) ->
                 tally.mismatched(NftElementFormatter.formatElement(map, element) + ": " + why));
@@ -122,7 +122,8 @@ final class NftMapSync {
    * now in the map, and drops the deleted ones.
    */
   void updateSample(ElementSample sample) {
-    sample.recordWrite(existing.values().stream().filter(each -> wanted.has(each.key())), dropped);
+    sample.recordWrite(
+        existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
 
   /**
@@ -131,7 +132,7 @@ final class NftMapSync {
    */
   private int estimateDryRun() {
     int staying = existing.size() - dropped.size();
-    int missing = (int) writes.stream().filter(this::isNew).count();
+    int missing = (int) writes.stream().filter(this::isMissingFromKernelMap).count();
     int freeSlots = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
     int over = Math.max(0, missing - freeSlots);
     tally
@@ -170,7 +171,7 @@ final class NftMapSync {
     return current != null && ElementWriter.isUpToDate(each, current);
   }
 
-  private boolean isNew(Element each) {
+  private boolean isMissingFromKernelMap(Element each) {
     return !existing.containsKey(each.key());
   }
 
@@ -211,7 +212,7 @@ final class NftMapSync {
       return;
     }
     for (Element current : existing.values()) {
-      if (current.endMs() == 0 || wanted.has(current.key())) {
+      if (current.endMs() == 0 || wanted.containsKey(current.key())) {
         continue;
       }
       if (isDeletedInCluster(current)) {
@@ -262,7 +263,7 @@ final class NftMapSync {
    * count as a mismatch.
    */
   private void verifyWrittenElements(ElementWriter writer) throws IOException {
-    List<Element> written = writer.written();
+    List<Element> written = writer.writtenElements();
     if (wanted.keysToLookUp().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
       writer.refreshFromKernel(written.stream().map(Element::key).toList());
     } else if (!written.isEmpty()) {

@@ -99,7 +99,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     unreadable = false;
     Set<String> mapsWithRecords = scopes.mapsWithRecords(table);
-    Set<String> unmigrated = unmigratedTables();
+    Set<String> unmigrated = findTablesWhoseFarmStillUsesIptables();
     Readiness result = Readiness.READY;
     Set<String> expected = new TreeSet<>(mapsWithRecords);
     expected.addAll(config.maps().unfit(selected.keySet()));
@@ -127,7 +127,7 @@ final class NftReadiness implements ReadinessPoller.Check {
                     .asDeliberate());
       }
     }
-    compatibilityCheck.retain(selected.keySet());
+    compatibilityCheck.retainCachedResultsFor(selected.keySet());
     return result;
   }
 
@@ -142,7 +142,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       // A glob in {@code nft.maps} may also match static sets that cannot hold sessions. Such a set
       // is a problem only if it has replicated records, or if {@code nft.maps} lists its exact
       // name.
-      return hasRecords || config.maps().unfit(otherMapNames(map)).contains(map.name())
+      return hasRecords || config.maps().unfit(selectedMapNamesExcept(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
           : Readiness.READY;
@@ -157,7 +157,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     return hasRecords ? result.worseOf(compatibilityCheck.check(map, table)) : result;
   }
 
-  private Set<String> otherMapNames(MapShape map) {
+  private Set<String> selectedMapNamesExcept(MapShape map) {
     Set<String> names = new HashSet<>(selected.keySet());
     names.remove(map.name());
     return names;
@@ -211,7 +211,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * Returns the nftables tables in {@code nft.from-recent} whose farm still has its iptables rules
    * on this host.
    */
-  private Set<String> unmigratedTables() throws IOException {
+  private Set<String> findTablesWhoseFarmStillUsesIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {
       return Set.of();
     }
@@ -246,10 +246,10 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
     }
     generation = current;
-    optionalParts = findOptionalParts();
+    optionalParts = detectOptionalRules();
   }
 
-  private Map<String, Boolean> findOptionalParts() {
+  private Map<String, Boolean> detectOptionalRules() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
       String table = tableOf(map);
@@ -272,7 +272,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * because a farm may use direct server return, have backends that route responses through the
    * balancer, or serve only one IP version. May be called from any thread.
    */
-  Map<String, Boolean> optionalParts() {
+  Map<String, Boolean> presenceOfOptionalRules() {
     return optionalParts;
   }
 

@@ -39,7 +39,7 @@ public final class NftSection {
 
   private NftSection() {}
 
-  private enum NewFlows {
+  private enum ConntrackMode {
     AUTO,
     OFF
   }
@@ -58,13 +58,13 @@ public final class NftSection {
             nft.duration(
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             nft.integer("refresh-percent", 10, 1, 50),
-            nft.word("conntrack", NewFlows.AUTO, NewFlows.class) == NewFlows.AUTO,
+            nft.word("conntrack", ConntrackMode.AUTO, ConntrackMode.class) == ConntrackMode.AUTO,
             readBackendSets(nft.section("backends")),
             readFromRecent(nft.section("from-recent"), maps)),
-        duplicateWarnings(globs));
+        warningsForDuplicateGlobs(globs));
   }
 
-  private static List<Warning> duplicateWarnings(List<String> globs) {
+  private static List<Warning> warningsForDuplicateGlobs(List<String> globs) {
     return globs.stream()
         .filter(glob -> Collections.frequency(globs, glob) > 1)
         .distinct()

@@ -253,7 +253,8 @@ public final class NftSink implements SessionSink {
     ChangedRecords changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? ChangedRecords.all(records)
-            : ChangedRecords.since(written.lastWrittenRecords(map), recordsByKey);
+            : ChangedRecords.selectChangedSinceLastWrite(
+                written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
       reportOtherIpVersionClients(map, recent.get(), order, in, tally);
@@ -363,7 +364,7 @@ public final class NftSink implements SessionSink {
    * Returns whether records of another kind, such as the entries of an xt_recent table, are written
    * into this host's maps.
    */
-  boolean importsFrom(Scope other) {
+  boolean convertsRecordsFrom(Scope other) {
     return other.kind() != Kind.NFT && !scopes.targetMaps(other).isEmpty();
   }
 
@@ -372,7 +373,7 @@ public final class NftSink implements SessionSink {
    * of the {@code clear nft} command.
    */
   SortedMap<Scope, Integer> clear(Set<Scope> wanted) throws IOException, InterruptedException {
-    return erase(
+    return runEraseOperation(
         (in, eraser) -> {
           List<MapShape> all = new ArrayList<>(in.all());
           all.removeIf(
@@ -389,7 +390,7 @@ public final class NftSink implements SessionSink {
    * command.
    */
   int deleteElements(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return erase((in, eraser) -> eraser.deleteElements(keys));
+    return runEraseOperation((in, eraser) -> eraser.deleteElements(keys));
   }
 
   @FunctionalInterface
@@ -398,7 +399,7 @@ public final class NftSink implements SessionSink {
         throws IOException, InterruptedException, FencedException;
   }
 
-  private <T> T erase(EraseOperation<T> what) throws IOException, InterruptedException {
+  private <T> T runEraseOperation(EraseOperation<T> what) throws IOException, InterruptedException {
     try {
       return maps.runExclusively(
           in -> {

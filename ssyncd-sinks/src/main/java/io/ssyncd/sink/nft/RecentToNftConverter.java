@@ -133,7 +133,7 @@ final class RecentToNftConverter {
    * Returns when the xt_recent entry that corresponds to the nftables element was deleted from the
    * replicated state. Empty if no deletion is known.
    */
-  OptionalLong droppedAtMs(NftEntry element, TableView cluster) {
+  OptionalLong recentEntryDeletedAtMs(NftEntry element, TableView cluster) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
     return cluster.droppedAtMs(new RecentKey(namePrefix + mark + nameSuffix, element.key()));
   }

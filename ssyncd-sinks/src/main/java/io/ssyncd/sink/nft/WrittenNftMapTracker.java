@@ -157,22 +157,22 @@ final class WrittenNftMapTracker {
     polledSinceVerify.set(true);
     Set<Scope> found = new HashSet<>(mapsWithLostElements);
     mapsWithLostElements.removeAll(found);
-    found.addAll(findRecreatedIfDue());
+    found.addAll(findRecreatedMapsIfPollIsDue());
     return found;
   }
 
-  private Set<Scope> findRecreatedIfDue() {
+  private Set<Scope> findRecreatedMapsIfPollIsDue() {
     long began = System.nanoTime();
     if (began - dueNanos < 0) {
       return Set.of();
     }
-    Set<Scope> found = maps.tryQuery(this::findRecreated, Set.of());
+    Set<Scope> found = maps.tryQuery(this::findRecreatedMaps, Set.of());
     long now = System.nanoTime();
     dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
     return found;
   }
 
-  private Set<Scope> findRecreated(NftMaps in) throws IOException {
+  private Set<Scope> findRecreatedMaps(NftMaps in) throws IOException {
     Set<Scope> found = new HashSet<>();
     for (Map.Entry<String, WrittenMap> written : known.entrySet()) {
       Optional<MapShape> now = in.find(written.getKey());

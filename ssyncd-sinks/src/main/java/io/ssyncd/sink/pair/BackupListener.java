@@ -178,7 +178,7 @@ public final class BackupListener implements AutoCloseable {
     try {
       boolean wanted = !closed && isLeader.getAsBoolean();
       if (wanted && server == null) {
-        open();
+        openServerSocket();
       } else if (!wanted && server != null) {
         stopServing(closed ? "ssyncd is shutting down" : "this member is no longer the leader");
       }
@@ -188,7 +188,7 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  private void open() {
+  private void openServerSocket() {
     InetSocketAddress at = config.listen();
     ServerSocket opened = null;
     try {
@@ -199,7 +199,7 @@ public final class BackupListener implements AutoCloseable {
       server = opened;
       problem = "";
       ServerSocket taken = opened;
-      Threads.startDaemon("old-backups-accept", () -> accept(taken));
+      Threads.startDaemon("old-backups-accept", () -> acceptLoop(taken));
       log.info("Listening for legacy backups on {}.", listenAddressText());
     } catch (IOException e) {
       closeQuietly(opened);
@@ -219,7 +219,7 @@ public final class BackupListener implements AutoCloseable {
     return config.listen().getHostString() + ":" + config.listen().getPort();
   }
 
-  private void accept(ServerSocket from) {
+  private void acceptLoop(ServerSocket from) {
     while (!from.isClosed()) {
       try {
         Socket socket = from.accept();

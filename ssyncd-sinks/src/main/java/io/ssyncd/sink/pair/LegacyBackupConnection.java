@@ -118,7 +118,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
     if (entry != null && outcome == Outcome.APPLIED) {
-      int weight = 1 + mutations(entry).size();
+      int weight = 1 + extractMutations(entry).size();
       if (entry instanceof Entry.Restore restore) {
         if (restore.step() instanceof Entry.RestoreStep.End) {
           disconnectReason = "restored";
@@ -247,7 +247,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
 
   private static void send(Entry entry, LegacyBackupFrameWriter frames)
       throws IOException, InterruptedException {
-    for (Mutation mutation : mutations(entry)) {
+    for (Mutation mutation : extractMutations(entry)) {
       frames.sendMutation(mutation);
     }
     if (entry instanceof Entry.Command command
@@ -256,7 +256,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     }
   }
 
-  private static List<Mutation> mutations(Entry entry) {
+  private static List<Mutation> extractMutations(Entry entry) {
     if (entry instanceof Entry.Batch batch) {
       return batch.mutations();
     }

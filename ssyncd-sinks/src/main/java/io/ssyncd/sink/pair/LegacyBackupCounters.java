@@ -24,7 +24,7 @@ final class LegacyBackupCounters {
     dropped.computeIfAbsent(reason, unused -> new AtomicLong()).incrementAndGet();
   }
 
-  void markMultipleServices() {
+  void recordThatMultipleServicesWereSent() {
     multipleServicesSent = true;
   }
 
@@ -37,14 +37,15 @@ final class LegacyBackupCounters {
   }
 
   SortedMap<String, Long> notSentByReason() {
-    return snapshotOf(notSent);
+    return copyCounterValues(notSent);
   }
 
   SortedMap<String, Long> disconnectsByReason() {
-    return snapshotOf(dropped);
+    return copyCounterValues(dropped);
   }
 
-  private static SortedMap<String, Long> snapshotOf(ConcurrentSkipListMap<String, AtomicLong> of) {
+  private static SortedMap<String, Long> copyCounterValues(
+      ConcurrentSkipListMap<String, AtomicLong> of) {
     SortedMap<String, Long> values = new TreeMap<>();
     of.forEach((reason, count) -> values.put(reason, count.get()));
     return values;

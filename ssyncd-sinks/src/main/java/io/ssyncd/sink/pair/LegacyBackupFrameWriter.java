@@ -69,9 +69,9 @@ final class LegacyBackupFrameWriter {
       counters.countNotSent(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findUnderOtherKey(replicated.key());
+    HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
-    if (newer || !checkEncodable(PairEncoder.refusal(session))) {
+    if (newer || !isEncodableOrCountSkipped(PairEncoder.refusal(session))) {
       return;
     }
     detectMultipleServices(session.key());
@@ -87,12 +87,12 @@ final class LegacyBackupFrameWriter {
   private void detectMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
-      counters.markMultipleServices();
+      counters.recordThatMultipleServicesWereSent();
     }
   }
 
   private void put(RecentEntry entry) throws IOException, InterruptedException {
-    if (!checkEncodable(PairEncoder.refusal(entry.key()))) {
+    if (!isEncodableOrCountSkipped(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -120,7 +120,8 @@ final class LegacyBackupFrameWriter {
   private void sendDelete(SessionKey key) throws IOException {
     if (key instanceof HttpKey http) {
       sendDelete(http);
-    } else if (key instanceof RecentKey recent && checkEncodable(PairEncoder.refusal(recent))) {
+    } else if (key instanceof RecentKey recent
+        && isEncodableOrCountSkipped(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, bufferWithSpace());
       counters.countFrame();
     }
@@ -132,12 +133,12 @@ final class LegacyBackupFrameWriter {
       counters.countNotSent(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findUnderOtherKey(replicated);
+    HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated);
     if (other != null) {
       // The client's session still exists under its other key form (service label or index), so
       // send that session instead of a deletion.
       put(other);
-    } else if (checkEncodable(PairEncoder.refusal(key))) {
+    } else if (isEncodableOrCountSkipped(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, bufferWithSpace());
       counters.countFrame();
     }
@@ -162,7 +163,7 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean checkEncodable(Optional<String> refusal) {
+  private boolean isEncodableOrCountSkipped(Optional<String> refusal) {
     refusal.ifPresent(counters::countNotSent);
     return refusal.isEmpty();
   }

@@ -42,14 +42,15 @@ final class LegacySessionIndexMapper {
    * service or backend.
    */
   @Nullable HttpSession toLocalIndexes(HttpSession session) {
-    HttpSession mapped = session.key().isLabelled() ? findLocal(session) : session;
+    HttpSession mapped =
+        session.key().isLabelled() ? resolveLabelsToLocalIndexes(session) : session;
     if (mapped == null) {
       unmappable.put(Backend.of(session), session);
     }
     return mapped;
   }
 
-  private @Nullable HttpSession findLocal(HttpSession session) {
+  private @Nullable HttpSession resolveLabelsToLocalIndexes(HttpSession session) {
     return (HttpSession) localRecords.here(session).orElse(null);
   }
 
@@ -78,14 +79,14 @@ final class LegacySessionIndexMapper {
       return false;
     }
     lastCheckNanos = nanos;
-    return unmappable.values().removeIf(session -> findLocal(session) != null);
+    return unmappable.values().removeIf(session -> resolveLabelsToLocalIndexes(session) != null);
   }
 
   /**
    * Returns the same client's session under its other key form (label or index), or null if the
    * replicated state has none.
    */
-  @Nullable HttpSession findUnderOtherKey(HttpKey key) {
+  @Nullable HttpSession findUnderAlternateKeyForm(HttpKey key) {
     return (HttpSession) localRecords.other(key, table);
   }
 }

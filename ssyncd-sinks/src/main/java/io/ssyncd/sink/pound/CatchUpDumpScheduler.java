@@ -71,19 +71,19 @@ final class CatchUpDumpScheduler {
     lastWriteNanos = now;
     if (pendingConnection == null) {
       firstWriteNanos = now;
-      pollLater();
+      scheduleDumpCheck();
     }
     pendingConnection = pound;
   }
 
-  private void pollLater() {
+  private void scheduleDumpCheck() {
     CompletableFuture.delayedExecutor(POLL_MS, TimeUnit.MILLISECONDS, link::later)
-        .execute(this::poll);
+        .execute(this::requestDumpIfDue);
   }
 
-  private void poll() {
+  private void requestDumpIfDue() {
     if (!writeLock.tryLock()) {
-      pollLater();
+      scheduleDumpCheck();
       return;
     }
     try {
@@ -119,7 +119,7 @@ final class CatchUpDumpScheduler {
     boolean due =
         now - lastWriteNanos >= BURST_END_NANOS || now - firstWriteNanos >= FIRST_WAIT_NANOS;
     if (!due || now - notBeforeNanos < 0 || pound.isDumping()) {
-      pollLater();
+      scheduleDumpCheck();
       return null;
     }
     pendingConnection = null;

@@ -34,7 +34,7 @@ record PoundWriteVerifier(
   void verify(HttpSession wanted, ScopeReport.Tally tally) {
     HttpSession dumped = mirror.get(wanted.key(), after);
     boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);
-    Long listed = listing == null ? null : listing.backend(wanted.key());
+    Long listed = listing == null ? null : listing.listedBackendIndex(wanted.key());
     boolean present = listed == null ? dumped != null : listed != PoundctlListing.NOT_LISTED;
     if (!present) {
       reportMissing(wanted, listed != null, tally);
@@ -98,7 +98,7 @@ record PoundWriteVerifier(
      * Returns the listed backend index, {@link #NOT_LISTED} if poundctl did not list the session,
      * or null if the key is not checked.
      */
-    @Nullable Long backend(HttpKey key) {
+    @Nullable Long listedBackendIndex(HttpKey key) {
       return backends.get(key);
     }
   }

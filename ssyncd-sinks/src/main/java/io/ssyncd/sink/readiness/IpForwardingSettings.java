@@ -46,7 +46,7 @@ public final class IpForwardingSettings {
   /** Returns whether packets of the given IP version are forwarded from at least one interface. */
   public boolean isEnabled(Family family) throws IOException {
     Path conf = net.resolve(family == Family.IPV6 ? "ipv6/conf" : "ipv4/conf");
-    if (isSet(conf.resolve("all/forwarding"))) {
+    if (isSysctlEnabled(conf.resolve("all/forwarding"))) {
       return true;
     }
     // For IPv6, check the interface's "force_forwarding" setting, because its "forwarding" setting
@@ -55,7 +55,7 @@ public final class IpForwardingSettings {
     try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
       for (Path each : interfaces) {
         if (!IGNORED_INTERFACES.contains(String.valueOf(each.getFileName()))
-            && isSet(each.resolve(setting))) {
+            && isSysctlEnabled(each.resolve(setting))) {
           return true;
         }
       }
@@ -68,7 +68,7 @@ public final class IpForwardingSettings {
     }
   }
 
-  private static boolean isSet(Path file) throws IOException {
+  private static boolean isSysctlEnabled(Path file) throws IOException {
     // Use a single read, because the kernel returns a numeric sysctl value only at offset 0.
     try (var in = Files.newInputStream(file)) {
       return in.read() != '0';

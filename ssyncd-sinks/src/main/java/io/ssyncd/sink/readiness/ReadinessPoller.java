@@ -102,7 +102,7 @@ public final class ReadinessPoller implements AutoCloseable {
   public synchronized Readiness latestResult(TableView current) {
     long now = System.nanoTime();
     if (table == null) {
-      Threads.startDaemon("ssyncd-readiness of " + subject, this::poll);
+      Threads.startDaemon("ssyncd-readiness of " + subject, this::runChecksUntilClosed);
     } else if (checking) {
       checkingNanos += Math.min(MAX_GAP_NANOS, now - lastGetNanos);
     }
@@ -120,7 +120,7 @@ public final class ReadinessPoller implements AutoCloseable {
         : last;
   }
 
-  private void poll() {
+  private void runChecksUntilClosed() {
     try (check) {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
@@ -144,14 +144,14 @@ public final class ReadinessPoller implements AutoCloseable {
     } catch (IOException | RuntimeException | LinkageError e) {
       // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
-      if (!failed.equals(reported())) {
+      if (!failed.equals(lastReportedReadiness())) {
         log.error("The readiness check of {} failed. This member is not ready.", subject, e);
       }
       return failed;
     }
   }
 
-  private synchronized @Nullable Readiness reported() {
+  private synchronized @Nullable Readiness lastReportedReadiness() {
     return reported;
   }
 

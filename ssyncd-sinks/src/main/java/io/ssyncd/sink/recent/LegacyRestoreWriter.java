@@ -33,9 +33,9 @@ final class LegacyRestoreWriter extends StockRecentWriter {
   }
 
   @Override
-  void add(PlannedEntry planned) throws IOException {
+  void sendAddCommands(PlannedEntry planned) throws IOException {
     if (!preservesTimestamps(planned)) {
-      super.add(planned);
+      super.sendAddCommands(planned);
       return;
     }
     if (planned.existingRow() != null) {

@@ -16,7 +16,7 @@ final class RecentDryRunReporter {
    */
   static void reportPlannedActions(
       RecentWritePlan plan, @Nullable JiffiesMoment moment, ScopeReport.Tally tally) {
-    for (PlannedEntry planned : plan.writes()) {
+    for (PlannedEntry planned : plan.entriesToWrite()) {
       tally.planned("write", () -> planned.address() + ": " + describeKernelState(planned, moment));
     }
     plan.obsoleteRows()
@@ -28,13 +28,13 @@ final class RecentDryRunReporter {
                         address
                             + ": ssyncd wrote this entry earlier, but it has since expired, been"
                             + " deleted, or moved to another backend"));
-    plan.evictions()
+    plan.rowsToEvict()
         .forEach(
             address ->
                 tally.planned(
                     "remove",
                     () -> address + ": the table is full, and newer entries need the space"));
-    plan.extraRows()
+    plan.keptUnreplicatedRows()
         .forEach(
             address ->
                 tally.planned(

@@ -38,12 +38,13 @@ final class RecentFarmClientIndex {
     RecentFarmClientIndex index = new RecentFarmClientIndex();
     farms.forEach(
         (farm, scopes) -> {
-          scopes.forEach(scope -> table.records(scope).forEach(r -> index.add(farm, r)));
+          scopes.forEach(
+              scope -> table.records(scope).forEach(r -> index.addIfMostRecent(farm, r)));
         });
     return index;
   }
 
-  private void add(String farm, SessionRecord session) {
+  private void addIfMostRecent(String farm, SessionRecord session) {
     if (session instanceof RecentEntry entry) {
       latest.merge(
           new Client(farm, entry.key().address()),

@@ -82,7 +82,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     Set<String> present = listTables();
     boolean hasFarm =
         present.stream().anyMatch(name -> RecentFarmClientIndex.farmKeyOf(name).isPresent());
-    optionalParts = hasFarm ? routing.optionalParts() : Map.of();
+    optionalParts = hasFarm ? routing.detectRoutingFeatures() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
     }

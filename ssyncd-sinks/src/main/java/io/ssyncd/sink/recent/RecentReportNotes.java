@@ -107,7 +107,7 @@ final class RecentReportNotes {
                 + " with the current time as its timestamp."
             : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry is"
                 + " restored as one hit at the current time.");
-    if (context.policy().persistence().isEmpty() && !plan.writes().isEmpty()) {
+    if (context.policy().persistence().isEmpty() && !plan.entriesToWrite().isEmpty()) {
       tally.note(
           "recent.policies sets no persistence time (seconds) for this table, so entries of any age"
               + " are written to the kernel.");

@@ -94,7 +94,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * must hold the table's lock.
    */
   void trackWrittenRow(KernelTable table, RecentRow row, RecentEntry entry) {
-    boolean limited = persistence(table).isPresent();
+    boolean limited = configuredEntryLifetime(table).isPresent();
     if (limited && waiting.get() >= MAX_PENDING_ROWS) {
       overflowCount.incrementAndGet();
       table.written(row, entry);
@@ -109,7 +109,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * lock.
    */
   int countPendingRows(KernelTable table) {
-    return persistence(table).isEmpty()
+    return configuredEntryLifetime(table).isEmpty()
         ? 0
         : table.stampedUntil(Long.MAX_VALUE, tables.clock().width()).size();
   }
@@ -125,7 +125,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     return warning;
   }
 
-  private Optional<Duration> persistence(KernelTable table) {
+  private Optional<Duration> configuredEntryLifetime(KernelTable table) {
     return tables.policy(table.name()).persistence();
   }
 
@@ -158,7 +158,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     long left = 0;
     Warning failure = null;
     for (KernelTable table : tables.known()) {
-      Optional<Duration> persistence = persistence(table);
+      Optional<Duration> persistence = configuredEntryLifetime(table);
       if (persistence.isPresent()) {
         table.lock().lockInterruptibly();
         try {

@@ -63,18 +63,18 @@ final class RecentTableWrite {
       throws IOException, InterruptedException, FencedException {
     plan.entriesFromEarlierRun().forEach(this::trackRowFromEarlierRun);
     plan.upToDateRows().forEach(table::inPlace);
-    if (plan.writes().isEmpty() && plan.obsoleteRows().isEmpty()) {
+    if (plan.entriesToWrite().isEmpty() && plan.obsoleteRows().isEmpty()) {
       return;
     }
     try {
-      write(fence);
-      verify(plan.writes(), tally);
+      sendPlannedCommands(fence);
+      verify(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
-      recordPartialWrite(e);
+      cacheRowsOfAbortedWrite(e);
       throw e;
     } catch (NoSuchFileException e) {
       String example = "the table " + table.name() + " disappeared during the write";
-      tally.refused(Reason.TABLE_MISSING, plan.writes().size(), example);
+      tally.refused(Reason.TABLE_MISSING, plan.entriesToWrite().size(), example);
     }
   }
 
@@ -88,21 +88,22 @@ final class RecentTableWrite {
    * Caches the rows that were written before the write was aborted, so that they are later
    * recognized as written by ssyncd rather than by packets.
    */
-  private void recordPartialWrite(Exception end) {
+  private void cacheRowsOfAbortedWrite(Exception end) {
     boolean unused = Thread.interrupted();
     try {
-      verify(plan.writes().subList(0, done), new ScopeReport.Tally(Scope.table(table.name())));
+      verify(
+          plan.entriesToWrite().subList(0, done), new ScopeReport.Tally(Scope.table(table.name())));
     } catch (IOException e) {
       end.addSuppressed(e);
     }
   }
 
-  private void write(WriteOrder.Fence fence)
+  private void sendPlannedCommands(WriteOrder.Fence fence)
       throws IOException, InterruptedException, FencedException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       StockRecentWriter stock = new StockRecentWriter(commands, context.policy().hits());
       EntryWriter writer = selectWriter(commands, stock);
-      List<PlannedEntry> writes = plan.writes();
+      List<PlannedEntry> writes = plan.entriesToWrite();
       for (RecentAddress address : plan.obsoleteRows()) {
         stock.remove(address);
         table.removed(address);
@@ -130,7 +131,12 @@ final class RecentTableWrite {
   private void checkNotCancelled(WriteOrder.Fence fence)
       throws InterruptedException, FencedException {
     String where =
-        "after " + done + " of " + plan.writes().size() + " entries of table " + table.name();
+        "after "
+            + done
+            + " of "
+            + plan.entriesToWrite().size()
+            + " entries of table "
+            + table.name();
     if (Thread.interrupted()) {
       throw new InterruptedException("the write was interrupted " + where);
     }
@@ -205,8 +211,9 @@ final class RecentTableWrite {
 
     Evictor(StockRecentWriter stock) {
       this.stock = stock;
-      long fresh = plan.writes().stream().filter(planned -> planned.existingRow() == null).count();
-      this.free = fresh - plan.evictions().size();
+      long fresh =
+          plan.entriesToWrite().stream().filter(planned -> planned.existingRow() == null).count();
+      this.free = fresh - plan.rowsToEvict().size();
     }
 
     /**
@@ -214,14 +221,14 @@ final class RecentTableWrite {
      * maximum size of the next batch, which is 1 until all planned evictions are done.
      */
     int makeSpaceForNextBatch(List<PlannedEntry> writes, int from) throws IOException {
-      if (nextEviction == plan.evictions().size()) {
+      if (nextEviction == plan.rowsToEvict().size()) {
         return Integer.MAX_VALUE;
       }
       if (writes.get(from).existingRow() == null) {
         if (free > 0) {
           free--;
         } else {
-          RecentAddress address = plan.evictions().get(nextEviction++);
+          RecentAddress address = plan.rowsToEvict().get(nextEviction++);
           stock.remove(address);
           table.removed(address);
         }

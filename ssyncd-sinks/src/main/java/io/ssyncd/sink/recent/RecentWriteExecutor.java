@@ -124,7 +124,7 @@ final class RecentWriteExecutor {
   private ScopeReport write(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = checkAuthoritative(table);
+    boolean authoritative = resetIfRecreatedAndCheckAuthoritative(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -165,7 +165,7 @@ final class RecentWriteExecutor {
     notes.notePlanLimitations(plan, context);
     addPlanCounts(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
-      tally.applied(plan.writes().size());
+      tally.applied(plan.entriesToWrite().size());
       RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
       new RecentTableWrite(tables, table, plan, context, removals).run(order.fence(), tally);
@@ -180,7 +180,7 @@ final class RecentWriteExecutor {
    * are also deleted from the replicated state. Only the leader's tables are authoritative. If the
    * table was re-created, its cached rows are discarded first.
    */
-  private boolean checkAuthoritative(KernelTable table) throws IOException {
+  private boolean resetIfRecreatedAndCheckAuthoritative(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }
@@ -203,7 +203,7 @@ final class RecentWriteExecutor {
     tally
         .unchanged(plan.unchangedCount())
         .removed(plan.evictedExtraRowCount() + plan.obsoleteRows().size())
-        .extra(plan.extraRows().size())
+        .extra(plan.keptUnreplicatedRows().size())
         .refused(
             Reason.EXPIRED,
             plan.expiredEntryCount(),

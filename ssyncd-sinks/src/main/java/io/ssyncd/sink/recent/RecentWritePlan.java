@@ -40,7 +40,7 @@ final class RecentWritePlan {
   private RecentWritePlan() {}
 
   /** Returns the entries to write, oldest first. */
-  List<PlannedEntry> writes() {
+  List<PlannedEntry> entriesToWrite() {
     return writes;
   }
 
@@ -48,7 +48,7 @@ final class RecentWritePlan {
    * Returns the rows to evict from a full xt_recent table, oldest first. Once the free space is
    * used up, one row is evicted before each new entry is written.
    */
-  List<RecentAddress> evictions() {
+  List<RecentAddress> rowsToEvict() {
     return evictions;
   }
 
@@ -127,7 +127,7 @@ final class RecentWritePlan {
   }
 
   /** Returns the rows that are not in the replicated state but are kept. */
-  List<RecentAddress> extraRows() {
+  List<RecentAddress> keptUnreplicatedRows() {
     return extras;
   }
 

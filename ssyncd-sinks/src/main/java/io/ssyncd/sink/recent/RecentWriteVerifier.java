@@ -51,7 +51,7 @@ final class RecentWriteVerifier {
     }
     // If packets have since replaced all written timestamps, the row still counts as verified.
     return new VerifiedRow(
-        writtenStamps == 0 ? row : withOldestTimestamps(row, writtenStamps), writtenStamps);
+        writtenStamps == 0 ? row : keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
   /**
@@ -74,7 +74,7 @@ final class RecentWriteVerifier {
       return new VerifiedRow(null, 0);
     }
     int writtenStamps = Math.min(row.stamps(), old + hits);
-    return new VerifiedRow(withOldestTimestamps(row, writtenStamps), writtenStamps);
+    return new VerifiedRow(keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
   /**
@@ -89,7 +89,7 @@ final class RecentWriteVerifier {
         && width.since(least, stamp) <= TOLERANCE_TICKS;
   }
 
-  private static RecentRow withOldestTimestamps(RecentRow row, int stamps) {
+  private static RecentRow keepOnlyOldestTimestamps(RecentRow row, int stamps) {
     if (stamps == row.stamps()) {
       return row;
     }

@@ -41,7 +41,7 @@ class StockRecentWriter implements EntryWriter {
   public void flush(BiConsumer<PlannedEntry, String> failed) throws IOException {
     for (PlannedEntry planned : chunk) {
       try {
-        add(planned);
+        sendAddCommands(planned);
       } catch (ClosedChannelException e) {
         throw e;
       } catch (IOException e) {
@@ -55,7 +55,7 @@ class StockRecentWriter implements EntryWriter {
     return false;
   }
 
-  void add(PlannedEntry planned) throws IOException {
+  void sendAddCommands(PlannedEntry planned) throws IOException {
     for (int i = hitsToWrite(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }

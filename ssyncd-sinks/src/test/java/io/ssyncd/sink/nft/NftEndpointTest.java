@@ -78,7 +78,7 @@ class NftEndpointTest {
 
   private static NftMaps open(NetworkNamespace in) throws IOException {
     try {
-      return in.call(HostMaps::open);
+      return in.callInNamespace(HostMaps::open);
     } catch (InterruptedException e) {
       throw new IOException(e);
     }

@@ -72,7 +72,7 @@ class NftMergeTest {
 
   private NftMaps open(String member) throws IOException {
     try {
-      return hosts.get(member).call(HostMaps::open);
+      return hosts.get(member).callInNamespace(HostMaps::open);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new IOException(e);

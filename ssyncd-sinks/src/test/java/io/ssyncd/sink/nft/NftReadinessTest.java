@@ -87,7 +87,7 @@ class NftReadinessTest {
   }
 
   private Readiness readiness() throws Exception {
-    return host.call(() -> check.run(cluster.table()));
+    return host.callInNamespace(() -> check.run(cluster.table()));
   }
 
   private void replicateElements(String map, FieldType key, int clients) {
@@ -175,10 +175,10 @@ class NftReadinessTest {
     };
     for (String[] change : changes) {
       assertThat(readiness()).isEqualTo(Readiness.READY);
-      assertThat(check.optionalParts()).containsEntry(change[1], true);
+      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], true);
       host.run("nft", change[0]);
       assertThat(readiness()).as(change[0]).isEqualTo(Readiness.READY);
-      assertThat(check.optionalParts()).containsEntry(change[1], false);
+      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], false);
       host.run("nft", "-f", RULES);
     }
   }
@@ -216,7 +216,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void treatsMissingMapsAsIntendedWhileHostStillUsesIptables() throws Exception {
+  void missingMapsAreNotAFaultWhileHostStillUsesIptables() throws Exception {
     configure(Map.of(CLIENTS4, new RecentTables("_shop_0x*_sessions", 600)), "inet shop clients*");
     host.run("nft", "flush ruleset");
     host.createRecentTable("_shop_0x200_sessions", false);
@@ -228,7 +228,7 @@ class NftReadinessTest {
   }
 
   @Test
-  void unreadableNftablesAreUnavailable() throws Exception {
+  void reportsUnavailableWhenNftablesCannotBeRead() throws Exception {
     NftReadiness denied =
         new NftReadiness(
             config(Map.of(), CLIENTS4),
@@ -251,7 +251,7 @@ class NftReadinessTest {
       assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(300);
       // The readiness call above starts a polling thread, which inherits the test's network
       // namespace.
-      host.call(() -> standby.readiness(cluster.table()));
+      host.callInNamespace(() -> standby.readiness(cluster.table()));
 
       host.run("nft", "flush map " + CLIENTS4);
       await().until(() -> standby.sink().emptied().equals(map));
@@ -266,7 +266,7 @@ class NftReadinessTest {
 
   private NftMaps open() throws IOException {
     try {
-      return host.call(HostMaps::open);
+      return host.callInNamespace(HostMaps::open);
     } catch (InterruptedException e) {
       throw new IOException(e);
     }

@@ -60,7 +60,7 @@ class RealMapsTest {
     System.out.println("seed " + seed);
     host = NetworkNamespace.create();
     host.run("nft", "add table inet shop");
-    kernel = host.call(HostMaps::open);
+    kernel = host.callInNamespace(HostMaps::open);
     NftConfig config =
         new NftConfig(
             new MapGlobs(List.of("inet shop *")),
@@ -81,7 +81,7 @@ class RealMapsTest {
 
   private NftMaps open() throws IOException {
     try {
-      return host.call(HostMaps::open);
+      return host.callInNamespace(HostMaps::open);
     } catch (InterruptedException e) {
       throw new IOException(e);
     }
@@ -191,7 +191,7 @@ class RealMapsTest {
         new Thread(
             () -> {
               Random clientPicker = new Random(seed);
-              try (NftMaps own = host.call(HostMaps::open)) {
+              try (NftMaps own = host.callInNamespace(HostMaps::open)) {
                 while (!writeFinished.get()) {
                   simulatePacket(
                       own, map, number(0x0A000000 + clientPicker.nextInt(clients)), seen);
@@ -272,7 +272,7 @@ class RealMapsTest {
   }
 
   @Test
-  void backendsThatTheRulesDoNotAcceptAreNotWritten() throws Exception {
+  void refusesElementsWhoseBackendIsNotInTheBackendSet() throws Exception {
     MapShape map = createMap("served", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     replicateElement(map, 1, 0x200, 0);
     replicateElement(map, 2, 0x209, 0);

@@ -102,8 +102,8 @@ class RecentToNftConverterTest extends NftSinkFixture {
   @Test
   void writeRequestForRecentTableWritesItsMigrationMaps() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
-    assertThat(sink.importsFrom(Scope.table(A))).isTrue();
-    assertThat(sink.importsFrom(Scope.table("bans"))).isFalse();
+    assertThat(sink.convertsRecordsFrom(Scope.table(A))).isTrue();
+    assertThat(sink.convertsRecordsFrom(Scope.table("bans"))).isFalse();
     assertThat(
             sink.write(
                 new WriteOrder(

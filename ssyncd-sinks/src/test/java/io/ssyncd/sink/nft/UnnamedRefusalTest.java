@@ -40,7 +40,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void keepsAnElementThatAPacketAddedAndReplacesOneThatExpired() throws Exception {
+  void writeKeepsElementAddedByPacketAndReplacesExpiredElement() throws Exception {
     Element fromPacket = element(7, TIMEOUT_MS);
     kernel.liveElements(CLIENTS).put(fromPacket.key(), fromPacket);
     Element expired = element(600, 1_000);
@@ -48,7 +48,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
     writer.put(wanted, false);
 
-    assertThat(writer.written()).hasSize(wanted.size() - 1);
+    assertThat(writer.writtenElements()).hasSize(wanted.size() - 1);
     assertThat(writer.upToDateCount()).isEqualTo(1);
     assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size()).containsValue(fromPacket);
   }
@@ -64,7 +64,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
     assertThat(kernel.liveElements(CLIENTS).values())
         .containsExactlyElementsOf(wanted.subList(0, 137));
     assertThat(writer.noSpaceCount()).isEqualTo(wanted.size() - 137);
-    assertThat(writer.failed()).isEmpty();
+    assertThat(writer.failureReasonsByElement()).isEmpty();
     assertThat(kernel.writes).hasSizeLessThan(20);
   }
 
@@ -75,7 +75,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
 
     writer.put(wanted, false);
 
-    assertThat(writer.failed()).containsOnlyKeys(wanted.get(321));
+    assertThat(writer.failureReasonsByElement()).containsOnlyKeys(wanted.get(321));
     assertThat(kernel.liveElements(CLIENTS)).hasSize(wanted.size() - 1);
   }
 
@@ -90,7 +90,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void deletesTheOtherElementsIfOneHasExpired() throws Exception {
+  void deletesRemainingElementsOfBatchWhenOneElementHasExpired() throws Exception {
     wanted.subList(1, 10).forEach(each -> kernel.liveElements(CLIENTS).put(each.key(), each));
     List<Bytes> keys = wanted.subList(0, 10).stream().map(Element::key).toList();
 
@@ -99,7 +99,7 @@ class UnnamedRefusalTest extends NftSinkFixture {
   }
 
   @Test
-  void stillReportsAMissingMap() {
+  void writeToMissingMapThrowsNoSuchFileException() {
     kernel.remove(CLIENTS);
 
     assertThatThrownBy(() -> writer(Map.of()).put(wanted, false))

@@ -145,19 +145,19 @@ class BackupListenerTest {
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
       until(() -> backup.sessions().size() == 2_000);
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 100");
-      assertThat(backup.entries()).containsEntry("T1 10.0.0.1", "64 5 6 7");
+      assertThat(backup.recentEntries()).containsEntry("T1 10.0.0.1", "64 5 6 7");
 
       put(session(0, "k7", 200));
       cluster.apply(new Mutation.Delete(session(0, "k8", 0).key()));
       cluster.apply(new Mutation.Put(entry(2, 9)));
       cluster.apply(new Mutation.Delete(entry(1, 1).key()));
-      until(() -> backup.entries().keySet().equals(Set.of("T1 10.0.0.2")));
+      until(() -> backup.recentEntries().keySet().equals(Set.of("T1 10.0.0.2")));
       until(() -> backup.sessions().size() == 1_999);
       assertThat(backup.sessions()).containsEntry("f1 0 0 k7", "1 10.0.0.1 200");
 
       cluster.apply(new Mutation.ClearScope(Scope.farm("f1")));
       applyCommand(new Entry.Operation.Clear(Kind.RECENT, null));
-      until(() -> backup.sessions().isEmpty() && backup.entries().isEmpty());
+      until(() -> backup.sessions().isEmpty() && backup.recentEntries().isEmpty());
       assertThat(backup.clearCount()).isEqualTo(1);
     }
     until(() -> listener.figures().connected() == 0);

@@ -248,7 +248,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void aFutureTimestampFromBeforeTheDaemonStartedIsReplicatedAsThePresent() throws Exception {
+  void capsFutureTimestampOfPreexistingSessionAtCurrentTime() throws Exception {
     PoundSimulator pound = startPound();
     nowS.addAndGet(HOUR_S);
     pound.add(0, 0, key("a"), 0);

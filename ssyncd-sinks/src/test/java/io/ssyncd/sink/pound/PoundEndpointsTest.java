@@ -90,7 +90,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void rejectsRecentFeed() {
+  void refusesToOpenPoundEndpointForXtRecentTables() {
     assertThatThrownBy(() -> endpoints().open(Feed.RECENT))
         .isInstanceOf(IllegalArgumentException.class);
   }

@@ -155,7 +155,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void aServingLeaderLosesNoneOfItsOwnSessionsToTheMerge() throws Exception {
+  void leaderWithTrafficLosesNoSessionsWhileMergingFollowerSessions() throws Exception {
     start(true, Adopt.NEWER);
     cluster.assignVipTo("a", "b");
     FutureTask<Void> traffic =
@@ -229,7 +229,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void adoptNeverIgnoresFollowerSessions() throws Exception {
+  void followerSessionsAreIgnoredWhenAdoptPolicyIsNever() throws Exception {
     start(true, Adopt.NEVER);
     cluster.assignVipTo("a", "b");
     addSession("b", "follower", 0);

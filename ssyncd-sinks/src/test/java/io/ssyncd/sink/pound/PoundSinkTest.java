@@ -99,7 +99,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void standbyPoundThatLostManySessionsCountsAsEmptiedUntilRewritten() throws Exception {
+  void standbyRequestsRewriteWhenItsPoundLosesManySessions() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

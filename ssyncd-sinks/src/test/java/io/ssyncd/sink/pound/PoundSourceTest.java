@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 
 class PoundSourceTest extends PoundFixture {
   @Test
-  void dumpAndLiveEventsReachTheTable() throws Exception {
+  void replicatesSessionsFromInitialDumpAndFromLiveEvents() throws Exception {
     PoundSimulator pound = startPound();
     pound.generateTraffic(100, "before");
     startIngest();
@@ -290,7 +290,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void doesNotResurrectSessionsMissingFromUnverifiedDump() throws Exception {
+  void doesNotResurrectDeletedSessionsWhenDumpCannotProveTheirAbsence() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     for (int i = 0; i < 50; i++) {
       pound.put(session(0, 0, 0, "gone" + i, 5));
@@ -442,7 +442,7 @@ class PoundSourceTest extends PoundFixture {
    * activity is replicated.
    */
   @Test
-  void adoptNeverIgnoresExistingSessionsUntilTheyAreUsed() throws Exception {
+  void existingSessionsAreIgnoredUntilUsedWhenAdoptPolicyIsNever() throws Exception {
     PoundSimulator pound = startPound();
     pound.add(0, 0, key("unknown"), 0);
     pound.add(0, 0, key("newer"), 1);

@@ -102,7 +102,7 @@ class UnmappableSessionsTest extends PoundFixture {
   }
 
   @Test
-  void aDeadPoundIsReportedWhileTheScanIsBlocked() throws Exception {
+  void reportsDeadPoundWhileScanOfReplicatedSessionsIsBlocked() throws Exception {
     Semaphore scan = new Semaphore(0);
     closeAfterTest(() -> scan.release(Integer.MAX_VALUE));
     TableView slow =

@@ -65,7 +65,7 @@ class ReadinessPollerTest {
   }
 
   @Test
-  void aFailedCheckIsNotReadyAndTheNextOneStillRuns() throws Exception {
+  void reportsNotReadyWhenCheckThrowsAndKeepsPolling() throws Exception {
     start();
     ReadinessPoller.Check unreadable =
         current -> {
@@ -82,7 +82,7 @@ class ReadinessPollerTest {
   }
 
   @Test
-  void aCheckThatHangsIsNotReady() throws Exception {
+  void reportsNotReadyWhenCheckHangs() throws Exception {
     poller = poller(Duration.ofMillis(50));
     start();
     await()

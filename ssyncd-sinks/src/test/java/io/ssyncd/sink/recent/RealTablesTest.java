@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
  */
 class RealTablesTest extends RealTablesFixture {
   @Test
-  void aTableIsEmptyUntilItsFirstRow() throws Exception {
+  void kernelTableIsReportedEmptyUntilFirstRowIsWritten() throws Exception {
     assertThat(leadersTables.files().isEmpty("T")).isTrue();
     replicateEntry("T", FIRST, 1_000);
     assertThat(write(leaderEndpoint, "T").applied()).isEqualTo(1);

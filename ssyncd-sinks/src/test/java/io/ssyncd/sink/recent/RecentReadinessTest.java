@@ -54,7 +54,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void lossOfAllTablesIsAnOutageUntilCleared() throws IOException {
+  void lossOfAllTablesIsAnOutageUntilOperatorClearsReplicatedEntries() throws IOException {
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     kernel.drop("T");
     assertThat(checkReadinessAfterOneSecond().impact()).isEqualTo(Impact.OUTAGE);
@@ -82,7 +82,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void aTableIsTooSmallIfTheLeaderKeepsMoreEntries() throws IOException {
+  void reportsTableTooSmallWhenReplicatedEntriesKeepExceedingItsCapacity() throws IOException {
     for (int i = 0; i < 101; i++) {
       replicateEntry("T", v4(i), i);
     }
@@ -94,7 +94,7 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void aTableThatOverflowsOnTheLeaderTooIsReady() throws IOException {
+  void staysReadyWhenLeaderAlsoEvictsEntriesFromItsFullTable() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.

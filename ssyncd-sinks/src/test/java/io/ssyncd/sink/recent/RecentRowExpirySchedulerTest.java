@@ -171,7 +171,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void aRowThatPacketsRefreshedStays() throws Exception {
+  void doesNotRemoveRowThatAPacketRefreshed() throws Exception {
     replicateEntry(A, 5000);
     replicateEntry(B, 5000);
     write();
@@ -203,7 +203,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void expiresEntriesWrittenBeforeFencing() throws Exception {
+  void expiresRowsOfWriteThatWasAbortedByLossOfLeadership() throws Exception {
     for (int i = 0; i < StockRecentWriter.CHUNK_SIZE + 10; i++) {
       replicateEntry(v4(i), 5000);
     }

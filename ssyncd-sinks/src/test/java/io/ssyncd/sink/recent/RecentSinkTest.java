@@ -140,7 +140,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void refusesEntriesOlderThanConfiguredPersistence() throws Exception {
+  void refusesEntriesOlderThanConfiguredLifetime() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(
@@ -250,7 +250,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void packetsDuringAWriteAreNoMismatch() throws Exception {
+  void packetsArrivingDuringWriteDoNotFailVerification() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 2000, 1000);
     kernel.afterWrite =

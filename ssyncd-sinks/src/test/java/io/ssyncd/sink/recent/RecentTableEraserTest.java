@@ -105,7 +105,7 @@ class RecentTableEraserTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void reportsFailingTableAfterErasingTheOthers(boolean clear) {
+  void erasesRemainingTablesBeforeReportingTableThatFailed(boolean clear) {
     kernel.failingReadsByTable.put("T", 2);
 
     assertThatThrownBy(

@@ -48,7 +48,7 @@ class ReloadedRulesTest extends RealTablesFixture {
    * before it removes the old ones.
    */
   @Test
-  void restoringIdenticalRulesKeepsTheTable() throws Exception {
+  void iptablesRestoreOfIdenticalRulesKeepsXtRecentRows() throws Exception {
     leader.sendPackets(FIRST, 2);
     leaderEndpoint.source().start(cluster);
     await().until(() -> replicatedEntry("T", FIRST) != null);

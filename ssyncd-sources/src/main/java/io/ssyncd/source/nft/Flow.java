@@ -24,13 +24,13 @@ public record Flow(
   static Flow fromConntrackEvent(NetlinkAttributes event) {
     Bytes[] addresses = {Bytes.EMPTY, Bytes.EMPTY};
     int[] numbers = new int[DESTINATION_PORT + 1];
-    NetlinkAttributes tuple = event.advanceTo(TUPLE) ? event.nested() : event;
+    NetlinkAttributes tuple = event.advanceTo(TUPLE) ? event.nestedAttributes() : event;
     while (tuple.next()) {
-      NetlinkAttributes inner = tuple.nested();
+      NetlinkAttributes inner = tuple.nestedAttributes();
       while (inner.next()) {
         if (tuple.type() == ADDRESSES) {
           // Source addresses have odd attribute types, for both IPv4 and IPv6.
-          addresses[inner.type() + 1 & 1] = inner.bytes();
+          addresses[inner.type() + 1 & 1] = inner.readBytes();
         } else if (tuple.type() == PROTOCOL && inner.type() < numbers.length) {
           numbers[inner.type()] = (int) inner.readNumber();
         }

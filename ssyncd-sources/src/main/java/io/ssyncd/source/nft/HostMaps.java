@@ -36,7 +36,7 @@ public final class HostMaps {
    */
   private static Optional<String> loadNetlinkLibrary() {
     try {
-      NetlinkSocket.load();
+      NetlinkSocket.loadNativeLibrary();
       return Optional.empty();
     } catch (LinkageError e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();

@@ -42,7 +42,7 @@ final class NetlinkAttributes {
   }
 
   /** Returns a cursor over the attributes that are nested in the current attribute. */
-  NetlinkAttributes nested() {
+  NetlinkAttributes nestedAttributes() {
     return new NetlinkAttributes(buffer, at + HEADER_BYTES, at + length());
   }
 
@@ -92,13 +92,13 @@ final class NetlinkAttributes {
     return buffer.getInt(at + HEADER_BYTES);
   }
 
-  Bytes bytes() {
+  Bytes readBytes() {
     return Bytes.read(buffer.duplicate().position(at + HEADER_BYTES), length() - HEADER_BYTES);
   }
 
   /** Returns the current attribute as a string, without the terminating NUL. */
   String readString() {
-    String all = new String(bytes().toArray(), StandardCharsets.UTF_8);
+    String all = new String(readBytes().toArray(), StandardCharsets.UTF_8);
     int end = all.indexOf('\0');
     return end < 0 ? all : all.substring(0, end);
   }

@@ -127,7 +127,7 @@ final class NetlinkMaps implements NftMaps {
           .endMessage();
       sendDumpRequest(table + " " + map, message -> messages.onElements(map, message));
     }
-    return Optional.of(messages.rules());
+    return Optional.of(messages.summarizeActiveRules());
   }
 
   /** Queries map declarations, and returns false if the ruleset changed during the query. */

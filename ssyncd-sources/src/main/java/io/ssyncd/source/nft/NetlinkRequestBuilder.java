@@ -82,13 +82,16 @@ final class NetlinkRequestBuilder {
 
   NetlinkRequestBuilder putString(int type, String value) {
     byte[] bytes = value.getBytes(StandardCharsets.UTF_8);
-    return putAttributeHeader(type, bytes.length + 1).put(bytes).put((byte) 0).pad();
+    return putAttributeHeader(type, bytes.length + 1)
+        .put(bytes)
+        .put((byte) 0)
+        .padToFourByteBoundary();
   }
 
   NetlinkRequestBuilder putBytes(int type, Bytes value) {
     putAttributeHeader(type, value.length());
     value.writeTo(out);
-    return pad();
+    return padToFourByteBoundary();
   }
 
   NetlinkRequestBuilder putLong(int type, long value) {
@@ -125,7 +128,7 @@ final class NetlinkRequestBuilder {
     return this;
   }
 
-  private NetlinkRequestBuilder pad() {
+  private NetlinkRequestBuilder padToFourByteBoundary() {
     while (out.position() % Integer.BYTES != 0) {
       out.put((byte) 0);
     }

@@ -90,7 +90,7 @@ final class NetlinkRuleParser {
       ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(CHAIN_NAME));
       chain.hooked = true;
       chain.natAtPrerouting =
-          hook.nested().readNumber(HOOK_NUMBER) == PREROUTING
+          hook.nestedAttributes().readNumber(HOOK_NUMBER) == PREROUTING
               && message.attributes().readString(CHAIN_TYPE).equals("nat");
     }
   }
@@ -103,10 +103,10 @@ final class NetlinkRuleParser {
     ChainGraph.Chain chain = graph.getOrCreateChain(message.attributes().readString(RULE_CHAIN));
     chain.hasRules = true;
     registers.clear();
-    for (NetlinkAttributes each = list.nested(); each.next(); ) {
-      String name = each.nested().readString(EXPRESSION_NAME);
+    for (NetlinkAttributes each = list.nestedAttributes(); each.next(); ) {
+      String name = each.nestedAttributes().readString(EXPRESSION_NAME);
       chain.snat |= name.equals("masq");
-      NetlinkAttributes data = each.nested();
+      NetlinkAttributes data = each.nestedAttributes();
       if (data.advanceTo(EXPRESSION_DATA)) {
         parseExpression(name, data, chain);
       }
@@ -115,24 +115,24 @@ final class NetlinkRuleParser {
 
   private void parseExpression(String name, NetlinkAttributes data, ChainGraph.Chain chain) {
     switch (name) {
-      case "dynset" -> chain.maps.add(data.nested().readString(SET));
+      case "dynset" -> chain.maps.add(data.nestedAttributes().readString(SET));
       case "lookup" -> parseLookup(data, chain);
       case "immediate" -> {
-        chain.targets.add(readJumpTarget(data.nested(), IMMEDIATE_DATA));
+        chain.targets.add(readJumpTarget(data.nestedAttributes(), IMMEDIATE_DATA));
         registers.put(
-            data.nested().readNumber(IMMEDIATE_DESTINATION),
-            new Operand(readValue(data.nested(), IMMEDIATE_DATA), null));
+            data.nestedAttributes().readNumber(IMMEDIATE_DESTINATION),
+            new Operand(readValue(data.nestedAttributes(), IMMEDIATE_DATA), null));
       }
       case "nat" -> parseNat(data, chain);
-      case "target" -> parseIptablesTarget(data.nested().readString(TARGET_NAME), chain);
+      case "target" -> parseIptablesTarget(data.nestedAttributes().readString(TARGET_NAME), chain);
       default -> registers.clear(); // An unknown expression may overwrite any register.
     }
   }
 
   private void parseLookup(NetlinkAttributes data, ChainGraph.Chain chain) {
-    String map = data.nested().readString(SET);
+    String map = data.nestedAttributes().readString(SET);
     chain.maps.add(map);
-    NetlinkAttributes destination = data.nested();
+    NetlinkAttributes destination = data.nestedAttributes();
     if (!destination.advanceTo(LOOKUP_DESTINATION)) {
       return;
     }
@@ -144,17 +144,17 @@ final class NetlinkRuleParser {
   }
 
   private void parseNat(NetlinkAttributes data, ChainGraph.Chain chain) {
-    if (data.nested().readNumber(NAT_TYPE) != DNAT) {
+    if (data.nestedAttributes().readNumber(NAT_TYPE) != DNAT) {
       chain.snat = true;
       return;
     }
-    long family = data.nested().readNumber(NAT_FAMILY);
+    long family = data.nestedAttributes().readNumber(NAT_FAMILY);
     chain.dnat4 |= family != IPV6;
     chain.dnat6 |= family != IPV4;
-    long register = data.nested().readNumber(NAT_FIRST_ADDRESS);
+    long register = data.nestedAttributes().readNumber(NAT_FIRST_ADDRESS);
     Operand address = registers.get(register);
     int length = family == IPV6 ? 16 : 4;
-    if (address == null || data.nested().readNumber(NAT_LAST_ADDRESS) != register) {
+    if (address == null || data.nestedAttributes().readNumber(NAT_LAST_ADDRESS) != register) {
       chain.unknownBackends = true;
     } else if (address.map() == null) {
       addBackend(chain, address.constant(), length);
@@ -212,9 +212,9 @@ final class NetlinkRuleParser {
   void onElements(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
     if (list.advanceTo(NftElementCodec.LIST)) {
-      for (NetlinkAttributes each = list.nested(); each.next(); ) {
+      for (NetlinkAttributes each = list.nestedAttributes(); each.next(); ) {
         for (Consumer<NetlinkAttributes> reader : elementReaders.getOrDefault(map, List.of())) {
-          reader.accept(each.nested());
+          reader.accept(each.nestedAttributes());
         }
       }
     }
@@ -225,8 +225,8 @@ final class NetlinkRuleParser {
     if (!in.advanceTo(dataAttribute)) {
       return Bytes.EMPTY;
     }
-    NetlinkAttributes data = in.nested();
-    return data.advanceTo(DATA_VALUE) ? data.bytes() : Bytes.EMPTY;
+    NetlinkAttributes data = in.nestedAttributes();
+    return data.advanceTo(DATA_VALUE) ? data.readBytes() : Bytes.EMPTY;
   }
 
   /** Returns the chain that a jump or goto names, or an empty string for any other data. */
@@ -234,15 +234,15 @@ final class NetlinkRuleParser {
     if (!in.advanceTo(dataAttribute)) {
       return "";
     }
-    NetlinkAttributes data = in.nested();
-    return data.advanceTo(DATA_VERDICT) ? data.nested().readString(VERDICT_CHAIN) : "";
+    NetlinkAttributes data = in.nestedAttributes();
+    return data.advanceTo(DATA_VERDICT) ? data.nestedAttributes().readString(VERDICT_CHAIN) : "";
   }
 
   private boolean isForThisTable(NetlinkMessages message) {
     return message.attributes().readString(TABLE).equals(table);
   }
 
-  TableRules rules() {
+  TableRules summarizeActiveRules() {
     return graph.summarizeActiveRules();
   }
 }

@@ -131,7 +131,7 @@ final class NetlinkSocket implements Closeable {
    *
    * @throws LinkageError if the library that calls libc cannot be loaded
    */
-  static void load() {}
+  static void loadNativeLibrary() {}
 
   static boolean isOwnPortId(int port) {
     return OWN_PORT_IDS.contains(port);
@@ -162,7 +162,7 @@ final class NetlinkSocket implements Closeable {
   }
 
   private @Nullable NetlinkMessages receiveEvents(int flags) throws IOException {
-    long length = read(flags);
+    long length = recvRetryingOnEintr(flags);
     if (length < 0 && lastErrno() == Errno.ENOBUFS.intValue()) {
       return null;
     }
@@ -247,7 +247,7 @@ final class NetlinkSocket implements Closeable {
   private ByteBuffer receive(String what) throws IOException {
     datagramCreatedMs = calledMs;
     calledMs = System.currentTimeMillis();
-    long length = read(0);
+    long length = recvRetryingOnEintr(0);
     if (length < 0 && lastErrno() == Errno.EAGAIN.intValue()) {
       throw new IOException(
           what
@@ -258,7 +258,7 @@ final class NetlinkSocket implements Closeable {
     return in.limit(requireSuccess("recv", length));
   }
 
-  private long read(int flags) {
+  private long recvRetryingOnEintr(int flags) {
     long length;
     do {
       length = LIBC.recv(fd, in.clear(), in.capacity(), flags);

@@ -61,7 +61,7 @@ final class NftDeclarationParser {
   private final Map<String, String> properties = new HashMap<>();
 
   /** Returns the maps and sets that were parsed so far. */
-  List<MapShape> shapes() {
+  List<MapShape> parsedMaps() {
     return List.copyOf(shapes);
   }
 
@@ -84,12 +84,13 @@ final class NftDeclarationParser {
   }
 
   private NftSetDeclaration buildDeclaration(MapName name) {
-    String[] types = property(properties.containsKey("type") ? "type" : "typeof").split(" : ", 2);
+    String[] types =
+        propertyValueOrEmpty(properties.containsKey("type") ? "type" : "typeof").split(" : ", 2);
     String data = types.length > 1 ? types[1] : "";
     int flags = OBJECTS.contains(data) ? NftSetDeclaration.OBJECTS : 0;
     flags |= data.equals("verdict") ? NftSetDeclaration.VERDICTS : 0;
     flags |= properties.containsKey("timeout") ? NftSetDeclaration.TIMEOUT : 0;
-    for (String flag : property("flags").split(",")) {
+    for (String flag : propertyValueOrEmpty("flags").split(",")) {
       flags |= FLAGS.getOrDefault(flag, 0);
     }
     // nft prints all per-element statements, such as counters and limits, on one line. The
@@ -97,19 +98,19 @@ final class NftDeclarationParser {
     Stream<String> statementWords =
         Stream.of("counter", "last", "limit", "quota", "ct")
             .filter(properties::containsKey)
-            .flatMap(first -> Stream.of((first + " " + property(first)).split(" ")));
+            .flatMap(first -> Stream.of((first + " " + propertyValueOrEmpty(first)).split(" ")));
     return new NftSetDeclaration(
         name,
         handle,
         flags,
         parseTypes(types[0]),
         data.isEmpty() ? Optional.of(FieldTypes.NONE) : parseTypes(data),
-        NftElementSyntax.parseDurationMs(property("timeout")),
-        Integer.parseInt("0" + property("size")),
+        NftElementSyntax.parseDurationMs(propertyValueOrEmpty("timeout")),
+        Integer.parseInt("0" + propertyValueOrEmpty("size")),
         NftElementLimits.findLimit(statementWords.toList()));
   }
 
-  private String property(String first) {
+  private String propertyValueOrEmpty(String first) {
     return properties.getOrDefault(first, "");
   }
 

@@ -72,7 +72,7 @@ final class NftElementCache {
       resize(size + size / 2);
     }
     int index = size++;
-    write(index * stride, key);
+    writeBytesAt(index * stride, key);
     setData(index, data);
     insertIntoSlot(index, homeSlot(key));
     expiriesMs[index] = 0;
@@ -114,7 +114,7 @@ final class NftElementCache {
               + (stride - keyBytes)
               + " bytes");
     }
-    write(index * stride + keyBytes, data);
+    writeBytesAt(index * stride + keyBytes, data);
   }
 
   long expiryMs(int index) {
@@ -158,7 +158,7 @@ final class NftElementCache {
     return true;
   }
 
-  private void write(int at, Bytes value) {
+  private void writeBytesAt(int at, Bytes value) {
     for (int i = 0; i < value.length(); i++) {
       bytes[at + i] = value.at(i);
     }
@@ -193,7 +193,7 @@ final class NftElementCache {
     int free = slot;
     for (int next = nextSlot(free); slots[next] != 0; next = nextSlot(next)) {
       int home = homeSlot(key(slots[next] - 1));
-      if (distance(home, next) >= distance(free, next)) {
+      if (forwardSlotDistance(home, next) >= forwardSlotDistance(free, next)) {
         slots[free] = slots[next];
         free = next;
       }
@@ -201,7 +201,7 @@ final class NftElementCache {
     slots[free] = 0;
   }
 
-  private int distance(int from, int to) {
+  private int forwardSlotDistance(int from, int to) {
     return from <= to ? to - from : to - from + slots.length;
   }
 

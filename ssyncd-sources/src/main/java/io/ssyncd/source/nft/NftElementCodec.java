@@ -36,9 +36,9 @@ final class NftElementCodec {
     if (!message.advanceTo(LIST)) {
       return;
     }
-    NetlinkAttributes items = message.nested();
+    NetlinkAttributes items = message.nestedAttributes();
     while (items.next()) {
-      Element element = read(items.nested(), listedAtMs);
+      Element element = read(items.nestedAttributes(), listedAtMs);
       if (element != null) {
         consumer.accept(element);
       }
@@ -57,12 +57,14 @@ final class NftElementCodec {
     boolean limit = false;
     while (from.next()) {
       switch (from.type()) {
-        case KEY -> key = readValue(from.nested());
-        case DATA -> data = readValue(from.nested());
+        case KEY -> key = readValue(from.nestedAttributes());
+        case DATA -> data = readValue(from.nestedAttributes());
         case TIMEOUT -> timeoutMs = from.readNumber();
         case EXPIRES -> endMs = listedAtMs + from.readNumber();
-        case EXPRESSION -> limit |= NftElementLimits.limitNameOf(from.nested()).isPresent();
-        case EXPRESSIONS -> limit |= NftElementLimits.findLimit(from.nested()).isPresent();
+        case EXPRESSION ->
+            limit |= NftElementLimits.limitNameOf(from.nestedAttributes()).isPresent();
+        case EXPRESSIONS ->
+            limit |= NftElementLimits.findLimit(from.nestedAttributes()).isPresent();
         default -> {
           // Ignore all remaining attributes of the element, such as its comment, because they are
           // not replicated.
@@ -74,7 +76,7 @@ final class NftElementCodec {
 
   /** Returns the bytes of a data attribute, or empty bytes if the attribute is a verdict. */
   private static Bytes readValue(NetlinkAttributes data) {
-    return data.next() && data.type() == VALUE ? data.bytes() : Bytes.EMPTY;
+    return data.next() && data.type() == VALUE ? data.readBytes() : Bytes.EMPTY;
   }
 
   /** Appends an element that consists only of its key, for a lookup or a deletion. */
@@ -121,7 +123,9 @@ final class NftElementCodec {
       if (requests.sequence() == error.sequence()) {
         int offset = requests.position() + error.errorOffset();
         NetlinkAttributes attributes = requests.attributes();
-        return attributes.advanceTo(LIST) ? findRejectedKey(attributes.nested(), offset) : null;
+        return attributes.advanceTo(LIST)
+            ? findRejectedKey(attributes.nestedAttributes(), offset)
+            : null;
       }
     }
     return null;
@@ -130,7 +134,7 @@ final class NftElementCodec {
   private static @Nullable Bytes findRejectedKey(NetlinkAttributes items, int offset) {
     while (items.next()) {
       if (items.position() == offset) {
-        Element element = read(items.nested(), 0);
+        Element element = read(items.nestedAttributes(), 0);
         return element == null ? null : element.key();
       }
     }

@@ -25,7 +25,7 @@ final class NftElementLimits {
   static Optional<String> findLimit(NetlinkAttributes list) {
     Optional<String> limit = Optional.empty();
     while (list.next()) {
-      limit = limit.or(() -> limitNameOf(list.nested()));
+      limit = limit.or(() -> limitNameOf(list.nestedAttributes()));
     }
     return limit;
   }

@@ -136,7 +136,7 @@ final class NftMapRegistry {
             name);
       }
     }
-    tracked.values().forEach(this::track);
+    tracked.values().forEach(this::startTrackingIfNewOrRecreated);
     beforeFirstDiscovery = false;
     if (now - missingCheckedAt >= MISSING_CHECK_NANOS) {
       missingCheckedAt = now;
@@ -145,7 +145,7 @@ final class NftMapRegistry {
     return true;
   }
 
-  private void track(MapShape map) {
+  private void startTrackingIfNewOrRecreated(MapShape map) {
     NftMapTracker before = trackers.get(map.name());
     if (before != null && before.shape().identity().equals(map.identity())) {
       return;

@@ -74,15 +74,15 @@ final class NftProgram {
     List<String> line = new ArrayList<>(commandPrefix);
     line.add(program.toString());
     line.addAll(arguments);
-    try (ChildProcess child = new ProcessLauncher(line).inCLocale().trackDescendants().start()) {
+    try (ChildProcess child = new ProcessLauncher(line).useCLocale().trackDescendants().start()) {
       child.killAfter(TIMEOUT);
-      List<String> errorLines = communicate(child.process(), input, output);
+      List<String> errorLines = writeInputAndReadOutput(child.process(), input, output);
       int exit = child.process().waitFor();
       if (child.hasTimedOut()) {
         throw new IOException(
             program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }
-      child.release();
+      child.leaveRunning();
       return exit == 0 || !errorLines.isEmpty()
           ? errorLines
           : List.of("nft exited with code " + exit);
@@ -96,8 +96,8 @@ final class NftProgram {
    * Writes the input, reads the output and then returns the error lines. This order cannot
    * deadlock, because nft reads all input before printing and prints errors last.
    */
-  private static List<String> communicate(Process process, String input, LineConsumer output)
-      throws IOException {
+  private static List<String> writeInputAndReadOutput(
+      Process process, String input, LineConsumer output) throws IOException {
     try (BufferedReader out = process.inputReader(StandardCharsets.UTF_8);
         BufferedReader errors = process.errorReader(StandardCharsets.UTF_8)) {
       try (OutputStream in = process.getOutputStream()) {

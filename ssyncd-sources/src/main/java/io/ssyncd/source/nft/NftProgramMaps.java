@@ -77,7 +77,7 @@ final class NftProgramMaps implements NftMaps {
         name,
         nft.runQuery(
             List.of("-a", "-t", NUMERIC_PROTOCOLS_OPTION, "list " + what), text::parseLine));
-    return text.shapes();
+    return text.parsedMaps();
   }
 
   @Override
@@ -91,7 +91,7 @@ final class NftProgramMaps implements NftMaps {
     List<Element> found = new ArrayList<>();
     List<Bytes> wanted = List.copyOf(keys);
     for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
-      get(map, wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE)), found);
+      lookUpBatch(map, wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE)), found);
     }
     return found;
   }
@@ -100,7 +100,7 @@ final class NftProgramMaps implements NftMaps {
    * Looks up the keys. {@code nft get element} prints nothing if any key is missing, so a dry-run
    * deletion first finds the missing keys.
    */
-  private void get(MapShape map, List<Bytes> keys, List<Element> found) throws IOException {
+  private void lookUpBatch(MapShape map, List<Bytes> keys, List<Element> found) throws IOException {
     NftElementSyntax text = new NftElementSyntax(map);
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       NftScriptBuilder script = new NftScriptBuilder();

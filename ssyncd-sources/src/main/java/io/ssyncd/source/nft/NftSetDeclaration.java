@@ -59,11 +59,11 @@ record NftSetDeclaration(
         case NAME_ATTRIBUTE -> name = from.readString();
         case 3 -> flags = (int) from.readNumber();
         case 4, 5, 6, 7 -> types[from.type() - 4] = (int) from.readNumber();
-        case 9 -> size = (int) from.nested().readNumber(1);
+        case 9 -> size = (int) from.nestedAttributes().readNumber(1);
         case 11 -> timeoutMs = from.readNumber();
         case 16 -> handle = from.readNumber();
-        case 17 -> limit = NftElementLimits.limitNameOf(from.nested());
-        case 18 -> limit = NftElementLimits.findLimit(from.nested());
+        case 17 -> limit = NftElementLimits.limitNameOf(from.nestedAttributes());
+        case 18 -> limit = NftElementLimits.findLimit(from.nestedAttributes());
         default -> {
           // Ignore all remaining attributes of the set declaration, because they do not affect the
           // set's elements.

@@ -55,8 +55,8 @@ final class ImportPendingDeletions {
   }
 
   /**
-   * Returns the keys whose delay has elapsed. They stay pending until {@link #markDone} or {@link
-   * #discardGroup} is called.
+   * Returns the keys whose delay has elapsed. They stay pending until {@link
+   * #removeProcessedDeletion} or {@link #discardGroup} is called.
    */
   List<SessionKey> dueKeys(long nowMs) {
     List<SessionKey> now = new ArrayList<>();
@@ -79,7 +79,7 @@ final class ImportPendingDeletions {
   }
 
   /** Removes a pending deletion that was applied or rejected. */
-  void markDone(SessionKey key) {
+  void removeProcessedDeletion(SessionKey key) {
     boolean unused = remove(key);
   }
 
@@ -94,7 +94,7 @@ final class ImportPendingDeletions {
   }
 
   /** Returns how many deletions were ignored because the capacity was reached. */
-  long overflows() {
+  long ignoredDeletionCount() {
     return overflows;
   }
 

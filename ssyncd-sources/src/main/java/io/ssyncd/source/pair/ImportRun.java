@@ -151,10 +151,10 @@ public final class ImportRun {
     try {
       importWithReconnects(progress);
     } catch (IOException progressFailure) {
-      finish();
+      flushAndAwaitCommit();
       throw progressFailure;
     }
-    finish();
+    flushAndAwaitCommit();
     return report;
   }
 
@@ -192,7 +192,7 @@ public final class ImportRun {
   }
 
   /** Waits until all imported records are committed. Pending deletions are discarded. */
-  private void finish() throws ImportOverException, InterruptedException {
+  private void flushAndAwaitCommit() throws ImportOverException, InterruptedException {
     importer.flushRecentEntries();
     importer.discardPendingDeletions();
     try {

@@ -70,7 +70,7 @@ final class ImportedKeySet {
   }
 
   /** Returns how often a key was not tracked because the capacity was reached. */
-  long overflows() {
+  long untrackedKeyCount() {
     return overflows;
   }
 }

@@ -104,10 +104,11 @@ final class LegacyFrameImporter {
     } else if (frame instanceof PairFrame.SessionGone gone) {
       sessions.counters.frames++;
       onDeletion(
-          gone.key(), sessions.hasExpired(gone.key()) ? Deletion.IMMEDIATE : Deletion.DELAYED);
+          gone.key(),
+          sessions.hasExpired(gone.key()) ? DeletionTiming.IMMEDIATE : DeletionTiming.DELAYED);
     } else if (frame instanceof PairFrame.EntryGone gone) {
       entries.counters.frames++;
-      onDeletion(gone.key(), Deletion.DELAYED);
+      onDeletion(gone.key(), DeletionTiming.DELAYED);
     } else if (frame instanceof PairFrame.FarmCleared) {
       clears++;
     } else if (frame instanceof PairFrame.Refused refused) {
@@ -140,7 +141,7 @@ final class LegacyFrameImporter {
       entries.counters.countRefusal(rejection);
       return;
     }
-    if (!live && entries.defer(frame)) {
+    if (!live && entries.storeForLaterConversion(frame)) {
       return;
     }
     replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, live));
@@ -181,13 +182,13 @@ final class LegacyFrameImporter {
     }
   }
 
-  private void onDeletion(SessionKey key, Deletion deletion) throws ImportOverException {
+  private void onDeletion(SessionKey key, DeletionTiming deletion) throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.isTracked(recent);
     if (keyMapper.findReplicated(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
     }
-    if (deletion == Deletion.IMMEDIATE) {
+    if (deletion == DeletionTiming.IMMEDIATE) {
       remove(key);
     } else {
       pendingDeletions.add(
@@ -213,7 +214,7 @@ final class LegacyFrameImporter {
    * Returns whether this cluster has seen the record in use more recently than the legacy master
    * did.
    */
-  private boolean wasUsedAfterMaster(SessionKey key) {
+  private boolean hasClusterSeenLaterUseThanMaster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicated(key);
     return replicated != null
         && lastUsedMsWithTolerance(replicated) > pendingDeletions.masterLastUsedMs(key);
@@ -249,11 +250,11 @@ final class LegacyFrameImporter {
       }
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardGroup(part);
-      } else if (wasUsedAfterMaster(key)) {
-        pendingDeletions.markDone(key);
+      } else if (hasClusterSeenLaterUseThanMaster(key)) {
+        pendingDeletions.removeProcessedDeletion(key);
         countersFor(key).kept++;
       } else {
-        pendingDeletions.markDone(key);
+        pendingDeletions.removeProcessedDeletion(key);
         remove(key);
       }
     }
@@ -304,7 +305,10 @@ final class LegacyFrameImporter {
 
   ImportReport.Time clockEstimates() {
     return new ImportReport.Time(
-        jiffies.rate(), jiffies.measuredRate(), jiffies.hasLiveSample(), sessions.lagMs());
+        jiffies.jiffiesPerSecond(),
+        jiffies.measuredRate(),
+        jiffies.hasLiveSample(),
+        sessions.smallestTimestampLagMs());
   }
 
   SortedMap<Kind, ImportReport.Counts> counts() {
@@ -322,7 +326,7 @@ final class LegacyFrameImporter {
    * Specifies whether a deletion that the legacy master reports is applied to the cluster
    * immediately or after a delay.
    */
-  private enum Deletion {
+  private enum DeletionTiming {
     /**
      * The deletion is applied immediately, because the record has reached the end of its lifetime.
      */

@@ -57,7 +57,7 @@ final class LegacyFrameParser {
       return new PairFrame.Other(LegacyFrameFormat.TYPE_HTTP);
     }
     String farm = interner.name(readName(in, in.get() & 0xff, "farm-name"));
-    requireName(Scope::farm, farm, "farm-name");
+    requireValidFarmOrTableName(Scope::farm, farm, "farm-name");
     if (action == LegacyFrameFormat.ACTION_CLEAR) {
       // Ignore the rest of a clear frame, because the legacy daemon sends uninitialised memory
       // there.
@@ -106,12 +106,12 @@ final class LegacyFrameParser {
     // The length of the table name includes a terminating NUL that is not sent.
     String table = interner.name(readName(in, (in.get() & 0xff) - 1, "table-name"));
     requireEnd(in);
-    requireName(Scope::table, table, "table-name");
+    requireValidFarmOrTableName(Scope::table, table, "table-name");
     RecentKey key = new RecentKey(table, address);
     if (action == LegacyFrameFormat.RECENT_DELETE) {
       return new PairFrame.EntryGone(key);
     }
-    requireStamps(jiffies);
+    requireValidTimestamps(jiffies);
     return new PairFrame.Entry(key, ttl, index, jiffies);
   }
 
@@ -119,7 +119,7 @@ final class LegacyFrameParser {
    * Rejects an empty list, and timestamps that are negative or large enough to overflow the
    * conversion to milliseconds.
    */
-  private static void requireStamps(long[] jiffies) throws RefusedException {
+  private static void requireValidTimestamps(long[] jiffies) throws RefusedException {
     if (jiffies.length == 0) {
       throw new RefusedException("no-stamps");
     }
@@ -140,7 +140,7 @@ final class LegacyFrameParser {
     Scope of(String name);
   }
 
-  private static void requireName(ScopeFactory check, String name, String reason)
+  private static void requireValidFarmOrTableName(ScopeFactory check, String name, String reason)
       throws RefusedException {
     try {
       Scope unused = check.of(name);

@@ -76,7 +76,7 @@ final class LegacyJiffiesConverter {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
 
-    void include(long zero, long jiffies) {
+    void addSample(long zero, long jiffies) {
       zeroMs = Math.min(zeroMs, zero);
       newest = Math.max(newest, jiffies);
     }
@@ -90,7 +90,7 @@ final class LegacyJiffiesConverter {
   }
 
   /** Returns the assumed number of jiffies per second. */
-  int rate() {
+  int jiffiesPerSecond() {
     return rate;
   }
 
@@ -120,11 +120,11 @@ final class LegacyJiffiesConverter {
    */
   void addSample(long jiffies, long nowMs, long steadyMs, boolean isLiveUpdate) {
     long zero = nowMs - jiffiesToMillis(jiffies);
-    overallEstimate.include(zero, jiffies);
-    connectionEstimate.include(zero, jiffies);
+    overallEstimate.addSample(zero, jiffies);
+    connectionEstimate.addSample(zero, jiffies);
     if (isLiveUpdate) {
       recordLiveUpdate(jiffies, nowMs, steadyMs);
-      liveEstimate.include(zero, jiffies);
+      liveEstimate.addSample(zero, jiffies);
     }
   }
 
@@ -156,7 +156,7 @@ final class LegacyJiffiesConverter {
       return false;
     }
     overallEstimate = new OriginEstimate();
-    overallEstimate.include(connectionEstimate.zeroMs, connectionEstimate.newest);
+    overallEstimate.addSample(connectionEstimate.zeroMs, connectionEstimate.newest);
     liveEstimate = new OriginEstimate();
     liveUpdateOnConnection = false;
     firstLiveMs = -1;
@@ -169,11 +169,11 @@ final class LegacyJiffiesConverter {
    * earlier sample.
    */
   long toWallMs(long jiffies, long nowMs) {
-    return Math.max(0, Math.min(nowMs, zeroMs() + jiffiesToMillis(jiffies)));
+    return Math.max(0, Math.min(nowMs, estimateJiffiesOriginMs() + jiffiesToMillis(jiffies)));
   }
 
   /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
-  private long zeroMs() {
+  private long estimateJiffiesOriginMs() {
     boolean contradicted =
         hasLiveSample() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
     return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;

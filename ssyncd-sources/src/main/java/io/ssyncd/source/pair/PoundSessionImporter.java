@@ -58,11 +58,12 @@ final class PoundSessionImporter {
     }
     HttpSession labelled = keyMapper.toReplicatedSession(session);
     return keyMapper.findReplicated(session.key()) instanceof HttpSession known
-        ? filterUpdate(labelled, known, ttlMs)
+        ? keepUpdateIfWorthReplicating(labelled, known, ttlMs)
         : labelled;
   }
 
-  private @Nullable HttpSession filterUpdate(HttpSession session, HttpSession known, long ttlMs) {
+  private @Nullable HttpSession keepUpdateIfWorthReplicating(
+      HttpSession session, HttpSession known, long ttlMs) {
     long newer = session.lastAccessMs() - known.lastAccessMs();
     if (session.equals(known)) {
       counters.unchanged++;
@@ -145,7 +146,7 @@ final class PoundSessionImporter {
    * Returns the smallest observed lag of a live session's timestamp behind this host's clock, or
    * empty before the first live update.
    */
-  OptionalLong lagMs() {
+  OptionalLong smallestTimestampLagMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
   }
 

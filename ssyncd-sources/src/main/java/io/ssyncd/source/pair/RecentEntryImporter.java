@@ -98,7 +98,7 @@ final class RecentEntryImporter {
    * Stores an entry from a dump for later conversion; see {@link #deferredKeys}. Returns false if
    * the capacity is reached.
    */
-  boolean defer(PairFrame.Entry frame) {
+  boolean storeForLaterConversion(PairFrame.Entry frame) {
     RawEntry row = storeDumpEntry(frame);
     if (row == null) {
       return false;
@@ -123,9 +123,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Converts the timestamps of an xt_recent entry that {@link #defer} stored from jiffies to
-   * wall-clock time, and returns the entry to replicate. Returns null if the entry is unknown,
-   * unchanged or older than the replicated entry.
+   * Converts the timestamps of an xt_recent entry that {@link #storeForLaterConversion} stored from
+   * jiffies to wall-clock time, and returns the entry to replicate. Returns null if the entry is
+   * unknown, unchanged or older than the replicated entry.
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
     RawEntry row = rawEntries.get(key);

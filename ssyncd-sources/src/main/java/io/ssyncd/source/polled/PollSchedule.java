@@ -125,7 +125,7 @@ public final class PollSchedule {
     timing.lastScanNanos = now;
     if (timing.hinted) {
       timing.hinted = false;
-      timing.nextHintAllowedNanos = now + hintCooldownNanos();
+      timing.nextHintAllowedNanos = now + minEarlyScanIntervalNanos();
     }
     timing.unchangedScans = changed ? 0 : Math.min(QUIET_SCANS, timing.unchangedScans + 1);
     timing.due = now + scanIntervalNanos(timing);
@@ -166,14 +166,14 @@ public final class PollSchedule {
   /** Returns whether the table's measured scan cost is at most 5 ms of CPU time. */
   public boolean isCheap(String table) {
     Timing timing = tables.get(table);
-    return timing != null && timing.scans > 0 && timing.cost() <= CHEAP_NANOS;
+    return timing != null && timing.scans > 0 && timing.scanCostNanos() <= CHEAP_NANOS;
   }
 
   /** Returns the minimum time between early scans that keeps them within {@link #HINT_SHARE}. */
-  private long hintCooldownNanos() {
+  private long minEarlyScanIntervalNanos() {
     double all = 0;
     for (Timing each : tables.values()) {
-      all += each.cost() <= CHEAP_NANOS ? each.cost() : 0;
+      all += each.scanCostNanos() <= CHEAP_NANOS ? each.scanCostNanos() : 0;
     }
     return (long) (all / HINT_SHARE);
   }
@@ -197,11 +197,11 @@ public final class PollSchedule {
   public Pace pace() {
     Timing slowest = null;
     for (Timing each : tables.values()) {
-      slowest = slowest == null || each.cost() > slowest.cost() ? each : slowest;
+      slowest = slowest == null || each.scanCostNanos() > slowest.scanCostNanos() ? each : slowest;
     }
     return slowest == null
         ? Pace.NONE
-        : new Pace((long) slowest.cost(), scanIntervalNanos(slowest));
+        : new Pace((long) slowest.scanCostNanos(), scanIntervalNanos(slowest));
   }
 
   /**
@@ -222,10 +222,10 @@ public final class PollSchedule {
   private long scanIntervalNanos(Timing timing) {
     double share = 0;
     for (Timing each : tables.values()) {
-      share += each.cost() / intervalIgnoringOtherTablesNanos(each);
+      share += each.scanCostNanos() / intervalIgnoringOtherTablesNanos(each);
     }
     long pause = (long) (intervalIgnoringOtherTablesNanos(timing) * Math.max(1, share / maxShare));
-    long warmUp = Math.max(WARM_UP_NANOS, (long) (timing.cost() / WARM_UP_SHARE));
+    long warmUp = Math.max(WARM_UP_NANOS, (long) (timing.scanCostNanos() / WARM_UP_SHARE));
     return timing.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
@@ -234,7 +234,7 @@ public final class PollSchedule {
         timing.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)
             : intervalNanos;
-    return Math.max(wanted, timing.cost() / (maxShare / 2));
+    return Math.max(wanted, timing.scanCostNanos() / (maxShare / 2));
   }
 
   private static final class Timing {
@@ -263,7 +263,7 @@ public final class PollSchedule {
       }
     }
 
-    double cost() {
+    double scanCostNanos() {
       return cost;
     }
   }

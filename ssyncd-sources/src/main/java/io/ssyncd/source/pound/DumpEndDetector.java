@@ -95,7 +95,7 @@ final class DumpEndDetector {
     this.lastBytesNanos = nowNanos;
   }
 
-  long generation() {
+  long dumpSequenceNumber() {
     return generation;
   }
 
@@ -146,7 +146,8 @@ final class DumpEndDetector {
       return null;
     }
     step = Step.DONE;
-    return new Dump(generation, drained ? Dump.End.MARKER : Dump.End.QUIET, liveness(), nowNanos);
+    return new Dump(
+        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, classifyEventStream(), nowNanos);
   }
 
   private void sendMarkerIfReady(long nowNanos, DumpSocket socket) throws IOException {
@@ -179,7 +180,7 @@ final class DumpEndDetector {
     }
   }
 
-  private Dump.Liveness liveness() {
+  private Dump.Liveness classifyEventStream() {
     if (canarySeen) {
       return Dump.Liveness.LIVE;
     }

@@ -31,7 +31,7 @@ final class FarmConfigCache {
 
   /** Returns the saved configuration if it belongs to the given Pound process. */
   Optional<PoundFarm> load(PeerProcess monitor) {
-    Path file = file();
+    Path file = cacheFilePath();
     try {
       String first;
       try (var lines = Files.newBufferedReader(file, StandardCharsets.ISO_8859_1)) {
@@ -56,7 +56,7 @@ final class FarmConfigCache {
   void save(PeerProcess monitor, PoundFarm read) {
     try {
       String text = processHeader(monitor) + "\n" + read.sessionRelevantText();
-      writePrivateFile(file(), text.getBytes(StandardCharsets.ISO_8859_1));
+      writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(
           "Farm {}: cannot save a copy of Pound's running configuration. If you edit pound.cfg and"
@@ -79,7 +79,7 @@ final class FarmConfigCache {
     AtomicFile.replaceWithMode(file, written, content, "rw-------");
   }
 
-  private Path file() {
+  private Path cacheFilePath() {
     return directory.resolve(farm + ".cfg");
   }
 

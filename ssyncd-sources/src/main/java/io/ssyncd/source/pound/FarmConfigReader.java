@@ -95,7 +95,7 @@ final class FarmConfigReader {
             digest.toHex(),
             unknown);
     return new PoundFarm(
-        config, names, globalBackends, lines.sessionRelevantText(), lines.newestChange());
+        config, names, globalBackends, lines.sessionRelevantText(), lines.newestMtimeOrCtime());
   }
 
   /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */
@@ -138,7 +138,7 @@ final class FarmConfigReader {
 
   private ParsedService parseService(PoundConfigLine block) throws FarmConfigException {
     String name =
-        block.value().isEmpty() ? "" : PoundConfigLine.decodeAsUtf8(block.quotedArgument());
+        block.argumentText().isEmpty() ? "" : PoundConfigLine.decodeAsUtf8(block.quotedArgument());
     SessionSettings sessions = SessionSettings.NONE;
     List<Backend> backends = new ArrayList<>();
     List<String> backendIdentities = new ArrayList<>();
@@ -244,7 +244,7 @@ final class FarmConfigReader {
           }
         }
         case "id" -> {
-          if (!type.hasId()) {
+          if (!type.requiresIdDirective()) {
             throw line.syntaxError("ID must come after Type COOKIE, URL or HEADER");
           }
           id = line.quotedArgument();
@@ -254,12 +254,12 @@ final class FarmConfigReader {
     }
     requireDirective(type != SessionType.NONE, block, "Type");
     requireDirective(ttl != 0, block, "TTL");
-    requireDirective(!type.hasId() || !id.isEmpty(), block, "ID");
+    requireDirective(!type.requiresIdDirective() || !id.isEmpty(), block, "ID");
     return new SessionSettings(type, ttl, id);
   }
 
   private static SessionType parseSessionType(PoundConfigLine line) throws FarmConfigException {
-    return SessionType.parse(line.value())
+    return SessionType.parse(line.argumentText())
         .orElseThrow(() -> line.syntaxError("Type must be IP, COOKIE, URL, PARM, BASIC or HEADER"));
   }
 

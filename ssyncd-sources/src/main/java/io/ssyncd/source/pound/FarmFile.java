@@ -163,7 +163,7 @@ public final class FarmFile {
   }
 
   /** Returns the value of the User directive in pound.cfg, if any. */
-  Optional<String> user() {
+  Optional<String> configuredPoundUser() {
     return Optional.ofNullable(config()).map(FarmConfig::user).filter(name -> !name.isEmpty());
   }
 
@@ -284,7 +284,7 @@ public final class FarmFile {
    * Returns the session's service, or null if unknown. The key may identify its service by stable
    * IDs or by positions in pound.cfg.
    */
-  FarmConfig.@Nullable Service service(HttpKey key) {
+  FarmConfig.@Nullable Service findService(HttpKey key) {
     PoundFarm known = farm();
     return known == null ? null : known.service(key);
   }

@@ -45,10 +45,10 @@ final class ForeignConnectionDetector {
   /** Starts watching a socket file. Returns null if the file's timestamps cannot be updated. */
   static @Nullable ForeignConnectionDetector watch(Path socket) {
     try {
-      if (!attributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
+      if (!readFileAttributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
         throw new IOException("the socket file is a symbolic link or is not writable");
       }
-      return new ForeignConnectionDetector(socket, attributes(socket));
+      return new ForeignConnectionDetector(socket, readFileAttributes(socket));
     } catch (IOException e) {
       log.info("Cannot detect other programs that connect to {}: {}", socket, e.toString());
       return null;
@@ -58,7 +58,7 @@ final class ForeignConnectionDetector {
   /** Returns whether a program has connected since {@link #watch}. */
   boolean wasDetected() {
     try {
-      BasicFileAttributes now = attributes(socket);
+      BasicFileAttributes now = readFileAttributes(socket);
       // A changed modification time means that the socket was re-created or touched, not that a
       // program connected.
       return now.lastModifiedTime().equals(touched.lastModifiedTime())
@@ -69,7 +69,7 @@ final class ForeignConnectionDetector {
     }
   }
 
-  private static BasicFileAttributes attributes(Path file) throws IOException {
+  private static BasicFileAttributes readFileAttributes(Path file) throws IOException {
     return Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
   }
 }

@@ -105,7 +105,7 @@ final class LoadedPoundConfigTracker {
             : cache.flatMap(copy -> copy.load(monitor)).map(this::preferLiveFile).orElse(null);
     if (found == null) {
       boolean forked = monitor != null && !monitor.equals(peer.process());
-      found = configAt(peer.configuredAtMs(), forked ? FORK_SLACK_MS : START_SLACK_MS);
+      found = findConfigOnDiskAt(peer.configuredAtMs(), forked ? FORK_SLACK_MS : START_SLACK_MS);
       if (found != null && monitor != null && cache.isPresent()) {
         cache.get().save(monitor, found);
       }
@@ -126,7 +126,7 @@ final class LoadedPoundConfigTracker {
         .orElse(copy);
   }
 
-  private @Nullable PoundFarm configAt(long ms, long slackMs) {
+  private @Nullable PoundFarm findConfigOnDiskAt(long ms, long slackMs) {
     boolean stillCurrent = newestIsCurrent;
     for (ConfigVersion text : versions) {
       if (text.wasCurrentAt(ms, slackMs, stillCurrent)) {

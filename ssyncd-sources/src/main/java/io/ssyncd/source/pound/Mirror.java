@@ -53,10 +53,10 @@ public final class Mirror {
   }
 
   synchronized @Nullable Mirrored find(HttpKey key) {
-    return sessions.get(encodeKey(key), this::read);
+    return sessions.get(encodeKey(key), this::decodeSession);
   }
 
-  private Mirrored read(byte[] from, int at, int length) {
+  private Mirrored decodeSession(byte[] from, int at, int length) {
     return new Mirrored(this, farm, ByteBuffer.wrap(from, at, length));
   }
 
@@ -69,20 +69,22 @@ public final class Mirror {
   /** Returns the session if Pound reported it in or after the given dump, or null otherwise. */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
     Mirrored found = find(key);
-    return found == null || found.generation() < since.generation() ? null : found.session();
+    return found == null || found.dumpSequenceNumber() < since.generation()
+        ? null
+        : found.session();
   }
 
   /** Returns the number of sessions that Pound reported in or after the given dump. */
   public int size(Dump since) {
     int count = 0;
-    PackedView.Cursor each = view().cursor();
+    PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
-      count += generation(each) >= since.generation() ? 1 : 0;
+      count += readDumpSequenceNumber(each) >= since.generation() ? 1 : 0;
     }
     return count;
   }
 
-  private synchronized PackedView view() {
+  private synchronized PackedView snapshotSessions() {
     return sessions.view();
   }
 
@@ -90,22 +92,22 @@ public final class Mirror {
    * Returns the sequence number of the dump in or after which Pound last reported the session. The
    * number is stored in the last eight bytes of the encoded session.
    */
-  private static long generation(PackedView.Cursor at) {
+  private static long readDumpSequenceNumber(PackedView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
   }
 
   /** Returns a copy of all sessions. */
   public List<HttpSession> sessions() {
     List<HttpSession> all = new ArrayList<>();
-    PackedView.Cursor each = view().cursor();
+    PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
-      all.add(read(each).session());
+      all.add(decodeSession(each).session());
     }
     return all;
   }
 
-  private Mirrored read(PackedView.Cursor at) {
-    return read(at.bytes(), at.offset(), at.length());
+  private Mirrored decodeSession(PackedView.Cursor at) {
+    return decodeSession(at.bytes(), at.offset(), at.length());
   }
 
   /** Returns the number of sessions. */
@@ -137,7 +139,7 @@ public final class Mirror {
 
   /** Returns the keys of a point-in-time view of all sessions. The keys are decoded lazily. */
   Iterable<HttpKey> keys() {
-    PackedView all = view();
+    PackedView all = snapshotSessions();
     return () ->
         new Iterator<>() {
           private final PackedView.Cursor each = all.cursor();
@@ -150,7 +152,7 @@ public final class Mirror {
 
           @Override
           public HttpKey next() {
-            HttpKey key = read(each).session().key();
+            HttpKey key = decodeSession(each).session().key();
             more = each.next();
             return key;
           }
@@ -169,11 +171,11 @@ public final class Mirror {
       countByService.merge(ServiceId.of(key), 1, Integer::sum);
     }
     Mirrored now = new Mirrored(this, session, generation, known);
-    write(now);
+    storeSession(now);
     return now;
   }
 
-  private void write(Mirrored session) {
+  private void storeSession(Mirrored session) {
     buffer.clear();
     session.write(buffer);
     boolean unused =
@@ -188,7 +190,7 @@ public final class Mirror {
     Mirrored now = find(key);
     if (now != null) {
       change.accept(now);
-      write(now);
+      storeSession(now);
     }
   }
 
@@ -205,9 +207,9 @@ public final class Mirror {
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
   void removeIf(Predicate<HttpSession> test) {
-    PackedView.Cursor each = view().cursor();
+    PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
-      HttpSession session = read(each).session();
+      HttpSession session = decodeSession(each).session();
       if (test.test(session)) {
         removeIfUnchanged(session);
       }
@@ -228,10 +230,10 @@ public final class Mirror {
    */
   List<Mirrored> removeIfNotSeenSince(long generation, Predicate<HttpSession> test) {
     List<Mirrored> absent = new ArrayList<>();
-    PackedView.Cursor each = view().cursor();
+    PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
-      if (generation(each) < generation) {
-        HttpSession candidate = read(each).session();
+      if (readDumpSequenceNumber(each) < generation) {
+        HttpSession candidate = decodeSession(each).session();
         if (test.test(candidate)) {
           removeIfNotSeenSince(generation, candidate.key(), absent);
         }
@@ -247,7 +249,7 @@ public final class Mirror {
   private synchronized void removeIfNotSeenSince(
       long generation, HttpKey key, List<Mirrored> absent) {
     Mirrored now = find(key);
-    if (now != null && now.generation() < generation) {
+    if (now != null && now.dumpSequenceNumber() < generation) {
       absent.add(now);
       Mirrored unused = remove(key);
     }

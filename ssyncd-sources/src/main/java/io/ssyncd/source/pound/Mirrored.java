@@ -70,7 +70,7 @@ public final class Mirrored {
    * is not kept in the local copy of Pound's sessions, so it is available only while a listener
    * handles that event.
    */
-  @Nullable HttpSession previous() {
+  @Nullable HttpSession versionBeforeLastEvent() {
     return previous;
   }
 
@@ -78,7 +78,7 @@ public final class Mirrored {
    * Returns the sequence number of the latest session dump that had been requested when Pound
    * reported this session.
    */
-  long generation() {
+  long dumpSequenceNumber() {
     return generation;
   }
 
@@ -96,11 +96,11 @@ public final class Mirrored {
    * Returns the version of the session that the leader found in Pound and chose not to replicate,
    * or null.
    */
-  @Nullable HttpSession notAdopted() {
+  @Nullable HttpSession versionSkippedByLeader() {
     return notAdopted;
   }
 
-  void setNotAdopted(HttpSession skippedVersion) {
+  void setVersionSkippedByLeader(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
     mirror.update(session.key(), now -> now.notAdopted = skippedVersion);
   }

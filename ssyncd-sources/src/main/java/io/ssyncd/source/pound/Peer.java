@@ -60,7 +60,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                         path + ": the Pound process (pid " + pid + ") has exited"));
     long configured =
         process
-            .configuredAtMs()
+            .configReadTimeMs()
             .orElseThrow(
                 () ->
                     new LinkException(

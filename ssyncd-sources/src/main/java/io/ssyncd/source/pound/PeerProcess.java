@@ -64,7 +64,7 @@ public record PeerProcess(long pid, long startTicks) {
    * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
    *     has exited
    */
-  Optional<Long> configuredAtMs() {
+  Optional<Long> configReadTimeMs() {
     List<Stat> line = forkAncestry();
     if (line.isEmpty()) {
       return Optional.empty();
@@ -72,7 +72,7 @@ public record PeerProcess(long pid, long startTicks) {
     long first = line.get(0).startTicks();
     long ticks =
         line.size() == 1 ? first : estimateConfigReadTicks(first, line.get(1).startTicks());
-    return bootMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
+    return estimateBootTimeMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
   }
 
   /**
@@ -116,7 +116,7 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /** Returns the host's boot time, computed from the current wall clock and the uptime. */
-  private static Optional<Long> bootMs() {
+  private static Optional<Long> estimateBootTimeMs() {
     try {
       // A delay between reading the uptime and reading the wall clock makes the computed boot time
       // too late, so take the earliest of several attempts.
@@ -142,7 +142,7 @@ public record PeerProcess(long pid, long startTicks) {
       try {
         // The process name is in parentheses and may itself contain parentheses and spaces, so
         // search for the last closing one.
-        String line = Files.readString(file(pid, "stat"), StandardCharsets.ISO_8859_1);
+        String line = Files.readString(procFilePath(pid, "stat"), StandardCharsets.ISO_8859_1);
         int close = line.lastIndexOf(')');
         String name = line.substring(line.indexOf('(') + 1, close);
         String[] rest = line.substring(close + 2).split(" ", 22);
@@ -168,13 +168,13 @@ public record PeerProcess(long pid, long startTicks) {
 
     private static byte[] commandLine(long pid) {
       try {
-        return Files.readAllBytes(file(pid, "cmdline"));
+        return Files.readAllBytes(procFilePath(pid, "cmdline"));
       } catch (IOException e) {
         return new byte[0];
       }
     }
 
-    private static Path file(long pid, String name) {
+    private static Path procFilePath(long pid, String name) {
       return PROC.resolve(Long.toString(pid)).resolve(name);
     }
   }

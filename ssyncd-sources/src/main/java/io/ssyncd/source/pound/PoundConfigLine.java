@@ -37,11 +37,11 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * comparisons.
    */
   String normalized() {
-    return lowerCaseDirective() + " " + value();
+    return lowerCaseDirective() + " " + argumentText();
   }
 
   /** Returns the text after the directive, without trailing whitespace. */
-  String value() {
+  String argumentText() {
     int to = rest.length();
     while (to > 0 && isBlank(rest.charAt(to - 1))) {
       to--;
@@ -50,14 +50,14 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
   }
 
   void requireNoArgument() throws FarmConfigException {
-    if (!value().isEmpty()) {
+    if (!argumentText().isEmpty()) {
       throw syntaxError(directive + " takes no argument");
     }
   }
 
   /** Returns the argument, which must be exactly one word. */
   String wordArgument() throws FarmConfigException {
-    String word = value();
+    String word = argumentText();
     if (word.isEmpty() || word.indexOf(' ') >= 0 || word.indexOf('\t') >= 0) {
       throw syntaxError(directive + " must be followed by exactly one word");
     }
@@ -66,7 +66,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
 
   /** Returns the argument without its enclosing double quotes, which are required. */
   String quotedArgument() throws FarmConfigException {
-    String text = value();
+    String text = argumentText();
     if (text.length() < 3 || !text.startsWith("\"") || !text.endsWith("\"")) {
       throw syntaxError(directive + " must be followed by a string in double quotes");
     }
@@ -78,7 +78,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * zero is invalid.
    */
   int intArgument(int min, int max) throws FarmConfigException {
-    String text = value();
+    String text = argumentText();
     try {
       int number = Integer.parseInt(text);
       if (number >= min && number <= max && text.equals(Integer.toString(number))) {
@@ -100,7 +100,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * use a different syntax.
    */
   boolean isArgumentOne() {
-    return value().equals("1");
+    return argumentText().equals("1");
   }
 
   FarmConfigException syntaxError(String what) {

@@ -108,7 +108,7 @@ final class PoundConfigLineReader {
    * Returns the latest mtime or ctime of the files read. The ctime reveals a copy that preserved an
    * old mtime.
    */
-  Instant newestChange() {
+  Instant newestMtimeOrCtime() {
     return changed;
   }
 
@@ -230,7 +230,7 @@ final class PoundConfigLineReader {
     try (DirectoryStream<Path> found = Files.newDirectoryStream(directory)) {
       recordFileTimes(directory);
       for (Path file : found) {
-        if (isIncluded(String.valueOf(file.getFileName()))) {
+        if (isIncludableFileName(String.valueOf(file.getFileName()))) {
           included.add(file);
         }
         if (included.size() > MAX_DIRECTORY_FILES) {
@@ -243,7 +243,8 @@ final class PoundConfigLineReader {
     }
     // Sort in reverse, because open files form a stack and the last one opened is read first.
     included.sort(
-        Comparator.comparing(PoundConfigLineReader::nameBytes, Arrays::compareUnsigned).reversed());
+        Comparator.comparing(PoundConfigLineReader::fileNameAsUtf8, Arrays::compareUnsigned)
+            .reversed());
     for (Path file : included) {
       open(file, line.location());
     }
@@ -255,11 +256,11 @@ final class PoundConfigLineReader {
         : e instanceof AccessDeniedException ? "permission denied" : e.toString();
   }
 
-  private static byte[] nameBytes(Path file) {
+  private static byte[] fileNameAsUtf8(Path file) {
     return String.valueOf(file.getFileName()).getBytes(StandardCharsets.UTF_8);
   }
 
-  private static boolean isIncluded(String name) {
+  private static boolean isIncludableFileName(String name) {
     return !name.startsWith(".")
         && ((name.endsWith(".cfg") && name.length() > 4)
             || (name.endsWith(".conf") && name.length() > 5));

@@ -102,7 +102,7 @@ public final class PoundConnection {
   }
 
   private boolean isDumpStalled() {
-    long last = Math.max(progressNanos, sender.progressNanos());
+    long last = Math.max(progressNanos, sender.lastSendProgressNanos());
     return dump != null && System.nanoTime() - last > config.answerTimeout().toNanos();
   }
 
@@ -138,7 +138,8 @@ public final class PoundConnection {
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
     while (!stopRequested && !sender.isFrameTruncated()) {
       DumpEndDetector activeDump = dump;
-      int ready = socket.queue().await(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
+      int ready =
+          socket.readerQueue().awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
       int bytes = 0;
       if (ready != 0) {
         bytes = socket.read(buffer.clear());
@@ -155,7 +156,7 @@ public final class PoundConnection {
       if (activeDump != null && !advanceDump(activeDump, bytes, onDump)) {
         return;
       }
-      if (sender.isStalled() && socket.queue().sendQueueBytes().orElse(0) == 0) {
+      if (sender.isStalled() && socket.readerQueue().sendQueueBytes().orElse(0) == 0) {
         sender.clearStalled();
       }
     }
@@ -185,7 +186,7 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt sendQueueBytes() {
-      OptionalInt now = socket.queue().sendQueueBytes();
+      OptionalInt now = socket.readerQueue().sendQueueBytes();
       if (now.orElse(Integer.MAX_VALUE) < lastUnsent) {
         progressNanos = System.nanoTime();
       }
@@ -195,12 +196,12 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt receiveQueueBytes() {
-      return socket.queue().receiveQueueBytes();
+      return socket.readerQueue().receiveQueueBytes();
     }
 
     @Override
     public boolean isPeerClosed() {
-      return (socket.queue().await(0) & SocketQueue.HUNG_UP) != 0;
+      return (socket.readerQueue().awaitReadable(0) & SocketQueue.HUNG_UP) != 0;
     }
 
     @Override
@@ -253,7 +254,7 @@ public final class PoundConnection {
     dumpRequestLock.lockInterruptibly();
     try {
       settled();
-      return await(sendDumpRequest(prove));
+      return awaitDump(sendDumpRequest(prove));
     } finally {
       dumpRequestLock.unlock();
     }
@@ -307,7 +308,7 @@ public final class PoundConnection {
    */
   public @Nullable Dump settled() throws IOException, InterruptedException {
     DumpEndDetector activeDump = dump;
-    return activeDump == null ? lastDump : await(activeDump.result());
+    return activeDump == null ? lastDump : awaitDump(activeDump.result());
   }
 
   private CompletableFuture<Dump> requestDumpWithCanary() throws IOException {
@@ -315,7 +316,7 @@ public final class PoundConnection {
   }
 
   private CompletableFuture<Dump> sendDumpRequest(boolean prove) throws IOException {
-    long generation = frames.nextGeneration();
+    long generation = frames.nextDumpSequenceNumber();
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
         prove && runningConfig != null
@@ -351,7 +352,7 @@ public final class PoundConnection {
     return next.result();
   }
 
-  private Dump await(CompletableFuture<Dump> result) throws IOException, InterruptedException {
+  private Dump awaitDump(CompletableFuture<Dump> result) throws IOException, InterruptedException {
     while (true) {
       try {
         return result.get(PoundSocket.SEND_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);

@@ -65,7 +65,7 @@ final class PoundDeletionPolicy {
   void discardIfServiceEmptied(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
     if (pendingDeletions.unreportedCount(service) > 0 && wasServiceEmptied(key, service)) {
-      pendingDeletions.discardUnreported(service);
+      pendingDeletions.discardUnsubmittedDeletions(service);
     }
   }
 
@@ -85,7 +85,7 @@ final class PoundDeletionPolicy {
 
   private Set<Long> enabledBackends(HttpKey key) {
     Set<Long> ids = new TreeSet<>();
-    FarmConfig.Service service = link.farm().service(key);
+    FarmConfig.Service service = link.farm().findService(key);
     if (service != null) {
       for (int b = 0; b < service.backends().size(); b++) {
         if (!service.backends().get(b).disabled()) {

@@ -44,11 +44,11 @@ final class PoundExpirySweep {
   /**
    * Returns the keys of the expired sessions among {@code records}, at most {@link #MAX_REMOVALS}.
    */
-  List<HttpKey> outlived(List<SessionRecord> records) {
+  List<HttpKey> findExpiredKeys(List<SessionRecord> records) {
     List<HttpKey> keys = new ArrayList<>();
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (outlived(session) && isStillExpired(session.key())) {
+      if (hasExceededTtl(session) && isStillExpired(session.key())) {
         keys.add(session.key());
         if (keys.size() >= MAX_REMOVALS) {
           break;
@@ -66,7 +66,7 @@ final class PoundExpirySweep {
   boolean isStillExpired(HttpKey key) {
     HttpKey localKey = toPoundKey(key);
     HttpSession reported = localKey == null ? null : mirror.get(localKey);
-    return reported == null || farm.running() != null && outlived(reported);
+    return reported == null || farm.running() != null && hasExceededTtl(reported);
   }
 
   /**
@@ -78,7 +78,7 @@ final class PoundExpirySweep {
     return read == null ? key : read.positions(key);
   }
 
-  private boolean outlived(HttpSession session) {
+  private boolean hasExceededTtl(HttpSession session) {
     long ttl = farm.ttlMs(session.key());
     if (ttl <= 0) {
       ttl = farm.fallbackTtlMs();

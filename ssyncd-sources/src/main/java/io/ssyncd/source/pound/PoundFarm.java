@@ -360,7 +360,7 @@ public final class PoundFarm {
     }
     int listener = (int) positions.listener();
     int service = (int) positions.service();
-    return ShownPlace.localService(
+    return ShownPlace.describeLocalService(
         listener,
         service,
         portLabel(listener) - HttpKey.FIRST_LABEL,
@@ -376,6 +376,7 @@ public final class PoundFarm {
     Service service = placed == null ? null : config.service(placed.key());
     return placed == null || service == null
         ? Fields.NONE
-        : ShownPlace.localBackend(placed, service.backends().get((int) placed.backend()).port());
+        : ShownPlace.describeLocalBackend(
+            placed, service.backends().get((int) placed.backend()).port());
   }
 }

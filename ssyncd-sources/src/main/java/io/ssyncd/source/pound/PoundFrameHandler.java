@@ -55,13 +55,13 @@ final class PoundFrameHandler {
    * Returns the sequence number for a dump that is about to be requested. Sessions that Pound
    * reports from now on are tagged with this number.
    */
-  long nextGeneration() {
+  long nextDumpSequenceNumber() {
     readBack.onDumpRequested(System.nanoTime());
     return generation.incrementAndGet();
   }
 
-  boolean isReadBackDue() {
-    return readBack.isDue(mirror.size(), sent.size(), System.nanoTime());
+  boolean isVerificationDumpDue() {
+    return readBack.isDumpDue(mirror.size(), sent.size(), System.nanoTime());
   }
 
   long frameCount() {
@@ -168,7 +168,7 @@ final class PoundFrameHandler {
    */
   private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {
-      readBack.onSessionDeletedEarly();
+      readBack.onSessionDeletedBeforeExpiry();
     } else {
       readBack.onSessionExpired(System.nanoTime());
     }

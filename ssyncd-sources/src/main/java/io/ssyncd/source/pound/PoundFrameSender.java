@@ -43,7 +43,7 @@ final class PoundFrameSender {
   }
 
   /** Returns when the socket last accepted data, by {@link System#nanoTime()}. */
-  long progressNanos() {
+  long lastSendProgressNanos() {
     return progressNanos;
   }
 
@@ -159,7 +159,7 @@ final class PoundFrameSender {
       OptionalInt unsent = open ? queue.sendQueueBytes() : OptionalInt.empty();
       // Check for a hang-up after reading the queue size, because the queue is also empty once
       // Pound has exited.
-      if (!open || (queue.await(0) & SocketQueue.HUNG_UP) != 0) {
+      if (!open || (queue.awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
         throw new IOException(config.socket() + ": the connection to Pound was closed");
       }
       return unsent;

@@ -134,7 +134,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the path of Pound's session socket. */
-  Path socket() {
+  Path socketPath() {
     return path;
   }
 
@@ -227,7 +227,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Returns whether a standby should now request a session dump to verify its writes to Pound. */
   public boolean isReadBackDue() {
-    return isUnwritten() || sent.isFull() || frames.isReadBackDue();
+    return isUnwritten() || sent.isFull() || frames.isVerificationDumpDue();
   }
 
   /** Sets the single listener for link events, replacing any previous listener. */

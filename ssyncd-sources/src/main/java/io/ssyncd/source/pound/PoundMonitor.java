@@ -71,7 +71,7 @@ public final class PoundMonitor {
     PeerProcess process = connection.peer().process();
     if (connection != watched) {
       watched = connection;
-      detector = process.pid() == 0 ? null : ForeignConnectionDetector.watch(link.socket());
+      detector = process.pid() == 0 ? null : ForeignConnectionDetector.watch(link.socketPath());
       runningNanos = now;
       pingNanos = now;
     }
@@ -96,7 +96,7 @@ public final class PoundMonitor {
           "Farm {}: another program connected to {}, which stops Pound's session events."
               + " Reconnecting.",
           link.config().farm(),
-          link.socket());
+          link.socketPath());
       detector = null;
       connection.requestStop();
     }

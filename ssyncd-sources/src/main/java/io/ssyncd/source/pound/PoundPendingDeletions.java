@@ -53,7 +53,7 @@ final class PoundPendingDeletions {
    * Returns how many session deletions were ignored because the maximum number of deletions was
    * already pending.
    */
-  long overflows() {
+  long overflowCount() {
     return overflows;
   }
 
@@ -141,7 +141,7 @@ final class PoundPendingDeletions {
    * Discards the service's session deletions that were not yet submitted for replication, so that
    * those sessions stay in the replicated state.
    */
-  void discardUnreported(Mirror.ServiceId service) {
+  void discardUnsubmittedDeletions(Mirror.ServiceId service) {
     int before = pending.size();
     pending
         .entrySet()

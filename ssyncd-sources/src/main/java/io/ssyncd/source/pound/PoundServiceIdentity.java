@@ -39,7 +39,7 @@ record PoundServiceIdentity(
    *     over this service
    */
   record LabelCandidate(String text, boolean yieldsToUnnamedService) {
-    static LabelCandidate nonYielding(String text) {
+    static LabelCandidate ofNormalPrecedence(String text) {
       return new LabelCandidate(text, /* yieldsToUnnamedService= */ false);
     }
   }
@@ -63,11 +63,11 @@ record PoundServiceIdentity(
   List<LabelCandidate> labelCandidates(int number) {
     List<LabelCandidate> texts = new ArrayList<>();
     if (!name.isEmpty()) {
-      texts.add(LabelCandidate.nonYielding("name " + name));
+      texts.add(LabelCandidate.ofNormalPrecedence("name " + name));
     }
     texts.add(new LabelCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(LabelCandidate.nonYielding("all " + combinedIdentity()));
-    texts.add(LabelCandidate.nonYielding(number + " " + combinedIdentity()));
+    texts.add(LabelCandidate.ofNormalPrecedence("all " + combinedIdentity()));
+    texts.add(LabelCandidate.ofNormalPrecedence(number + " " + combinedIdentity()));
     return texts;
   }
 

@@ -87,7 +87,7 @@ final class PoundSocket implements Closeable {
    * Returns the object with which the reader thread queries this socket's kernel send and receive
    * queues. Other threads must not use the object.
    */
-  SocketQueue queue() {
+  SocketQueue readerQueue() {
     return queue;
   }
 

@@ -266,7 +266,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
-      run = publisher.reporting(keyScheme);
+      run = publisher.startPublishing(keyScheme);
       to = publisher.intake();
     }
     if (run == null || to == null) {
@@ -283,14 +283,14 @@ public final class PoundSource implements SessionSource {
           found != null
               && keyScheme.toReplicatedSession(found).filter(table::isLeftover).isPresent();
       synchronized (lock) {
-        if (!publisher.reporting(run)) {
+        if (!publisher.isRunActive(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
         if (session == null) {
           continue; // Skip the session, because Pound has deleted it since this loop started.
         }
-        if (session.generation() < sinceDump) {
+        if (session.dumpSequenceNumber() < sinceDump) {
           // The latest dump did not include this session, so clear its cached replicated version.
           // The session's next event then publishes it.
           session.setLastReplicated(null);
@@ -300,7 +300,7 @@ public final class PoundSource implements SessionSource {
       }
     }
     synchronized (lock) {
-      if (publisher.reporting(run)) {
+      if (publisher.isRunActive(run)) {
         publisher.onComparisonComplete();
       }
     }
@@ -391,7 +391,7 @@ public final class PoundSource implements SessionSource {
       return;
     }
     PoundExpirySweep sweep = new PoundExpirySweep(link.farm(), link.mirror(), config);
-    List<HttpKey> expiredKeys = sweep.outlived(to.table().records(scope));
+    List<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table().records(scope));
     if (sweep.countPostponedByClockStep() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"

@@ -32,7 +32,7 @@ final class PoundUserCheck {
   }
 
   private Optional<String> expectedUser() {
-    return user.or(farm::user);
+    return user.or(farm::configuredPoundUser);
   }
 
   private static boolean isUidOf(int uid, String name) {

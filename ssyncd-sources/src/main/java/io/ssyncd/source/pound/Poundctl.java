@@ -115,14 +115,15 @@ public final class Poundctl {
                 tool.socket().toString()));
     line.addAll(command);
     // A failure also kills descendants, because one that holds the pipe open blocks the reader.
-    try (ChildProcess child = new ProcessLauncher(line).withoutInput().trackDescendants().start()) {
-      T result = read(child.process(), output);
-      child.release();
+    try (ChildProcess child =
+        new ProcessLauncher(line).readInputFromDevNull().trackDescendants().start()) {
+      T result = parseOutputWithTimeout(child.process(), output);
+      child.leaveRunning();
       return result;
     }
   }
 
-  private <T> T read(Process process, OutputParser<T> output)
+  private <T> T parseOutputWithTimeout(Process process, OutputParser<T> output)
       throws IOException, InterruptedException {
     FutureTask<T> reading = new FutureTask<>(() -> output.read(process.getInputStream()));
     Threads.startDaemon("poundctl", reading);

@@ -32,7 +32,7 @@ final class PoundctlSessionParser {
   static void read(InputStream from, long maxBytes, Poundctl.Sessions to) throws IOException {
     try (PoundctlXmlReader text = new PoundctlXmlReader(from, maxBytes)) {
       XMLStreamReader xml = newSecureFactory().createXMLStreamReader(text);
-      new PoundctlSessionParser(xml, to).read();
+      new PoundctlSessionParser(xml, to).parseDocument();
       xml.close();
     } catch (XMLStreamException e) {
       Throwable cause = e.getNestedException();
@@ -56,7 +56,7 @@ final class PoundctlSessionParser {
     return factory;
   }
 
-  private void read() throws XMLStreamException, IOException {
+  private void parseDocument() throws XMLStreamException, IOException {
     boolean complete = false;
     while (xml.hasNext()) {
       int event = xml.next();

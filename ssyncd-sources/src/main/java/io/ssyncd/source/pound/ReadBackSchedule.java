@@ -57,7 +57,7 @@ final class ReadBackSchedule {
    * Records that Pound deleted an unexpired session, for example after a backend failure. Pound may
    * have deleted more sessions during a write without reporting them.
    */
-  synchronized void onSessionDeletedEarly() {
+  synchronized void onSessionDeletedBeforeExpiry() {
     lostSessions = true;
   }
 
@@ -72,7 +72,7 @@ final class ReadBackSchedule {
    * @param reported the number of sessions that Pound has reported
    * @param sent the number of sessions that were sent since the last dump
    */
-  synchronized boolean isDue(int reported, int sent, long nowNanos) {
+  synchronized boolean isDumpDue(int reported, int sent, long nowNanos) {
     boolean sweepExpected =
         sweepNanos != null
             && nowNanos - sweepNanos >= EARLIEST_NEXT_SWEEP.toNanos()

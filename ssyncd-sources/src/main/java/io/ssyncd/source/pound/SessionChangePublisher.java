@@ -97,7 +97,7 @@ final class SessionChangePublisher {
    * @return the ID of this publishing run, which stays valid until the next {@link #reset}; null if
    *     the current state does not allow publishing
    */
-  @Nullable Long reporting(PoundKeyScheme by) {
+  @Nullable Long startPublishing(PoundKeyScheme by) {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
@@ -118,7 +118,7 @@ final class SessionChangePublisher {
    * Returns whether the publishing run with the given ID is still active, which means that session
    * changes are being published and {@link #reset} has not been called since the run started.
    */
-  boolean reporting(long sinceRun) {
+  boolean isRunActive(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
   }
 
@@ -146,7 +146,7 @@ final class SessionChangePublisher {
   void publishIfNewer(Mirrored session, @Nullable HttpSession known, boolean leftover) {
     HttpSession now = session.session();
     if (leftover) {
-      session.setNotAdopted(now);
+      session.setVersionSkippedByLeader(now);
     }
     boolean newer = known == null || now.lastAccessMs() > known.lastAccessMs();
     if (!newer) {
@@ -158,10 +158,10 @@ final class SessionChangePublisher {
 
   private void publishExistingSession(Mirrored session, @Nullable HttpSession known) {
     if (skippingExistingSessions) {
-      session.setNotAdopted(session.session());
+      session.setVersionSkippedByLeader(session.session());
       notAdopted++;
     }
-    if (session.session().equals(session.notAdopted())) {
+    if (session.session().equals(session.versionSkippedByLeader())) {
       session.setLastReplicated(known);
     } else {
       publishSession(session);
@@ -245,7 +245,7 @@ final class SessionChangePublisher {
 
   /** Handles Pound's report that it deleted a session. */
   void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
-    if (deleteOrDelay(key, last)) {
+    if (publishOrDelayDeletion(key, last)) {
       deletes.discardIfServiceEmptied(key);
     }
   }
@@ -254,7 +254,7 @@ final class SessionChangePublisher {
   void onSessionsMissing(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
-            .filter(session -> deleteOrDelay(session.session().key(), session))
+            .filter(session -> publishOrDelayDeletion(session.session().key(), session))
             .toList();
     early.forEach(session -> deletes.discardIfServiceEmptied(session.session().key()));
   }
@@ -266,7 +266,7 @@ final class SessionChangePublisher {
    *
    * @return true if the deletion was delayed
    */
-  private boolean deleteOrDelay(HttpKey key, @Nullable Mirrored last) {
+  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored last) {
     if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
       return false;
     }
@@ -292,7 +292,7 @@ final class SessionChangePublisher {
   void publishExpiry(HttpKey replicated, @Nullable HttpKey local) {
     if (local == null || !delayedDeletes.contains(local)) {
       expired++;
-      offer(new Mutation.Delete(replicated));
+      offerToIngestQueue(new Mutation.Delete(replicated));
     }
   }
 
@@ -310,14 +310,15 @@ final class SessionChangePublisher {
     Mirrored mirrored = link.mirror().find(local.key());
     HttpSession lastReplicated = mirrored == null ? null : mirrored.lastReplicated();
     HttpSession newest =
-        lastReplicated != null && isNewer(lastReplicated, local)
+        lastReplicated != null && supersedes(lastReplicated, local)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(to)
             : to;
     boolean done = alreadyReplicated || delayedDeletes.isReported(local.key());
-    return (done || offer(new Mutation.Put(newest))) && offer(new Mutation.Delete(from.key()));
+    return (done || offerToIngestQueue(new Mutation.Put(newest)))
+        && offerToIngestQueue(new Mutation.Delete(from.key()));
   }
 
-  private static boolean isNewer(HttpSession lastReplicated, HttpSession local) {
+  private static boolean supersedes(HttpSession lastReplicated, HttpSession local) {
     long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
     return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();
   }
@@ -329,7 +330,7 @@ final class SessionChangePublisher {
     if (replicatedForm == null) {
       // Skip and count the session, because its service or backend is not in pound.cfg.
       unknownServiceCount++;
-    } else if (offer(new Mutation.Put(replicatedForm))) {
+    } else if (offerToIngestQueue(new Mutation.Put(replicatedForm))) {
       session.setLastReplicated(now);
     }
   }
@@ -343,13 +344,13 @@ final class SessionChangePublisher {
     } else {
       keyScheme
           .toReplicatedKey(key)
-          .filter(replicatedKey -> offer(new Mutation.Delete(replicatedKey)))
+          .filter(replicatedKey -> offerToIngestQueue(new Mutation.Delete(replicatedKey)))
           .ifPresentOrElse(
               replicatedKey -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
     }
   }
 
-  private boolean offer(Mutation mutation) {
+  private boolean offerToIngestQueue(Mutation mutation) {
     if (intake == null) {
       return false;
     }
@@ -374,7 +375,7 @@ final class SessionChangePublisher {
         expired,
         delayedDeletes.size(),
         config.maxSessions(),
-        delayedDeletes.overflows(),
+        delayedDeletes.overflowCount(),
         delayedDeletes.cancelledCount(),
         delayedDeletes.discardedCount());
   }

@@ -27,7 +27,7 @@ public enum SessionType {
    * Returns whether the Session block needs an {@code ID} that names the cookie, parameter or
    * header.
    */
-  boolean hasId() {
+  boolean requiresIdDirective() {
     return this == COOKIE || this == URL || this == HEADER;
   }
 

@@ -31,12 +31,13 @@ public final class ShownPlace {
   }
 
   /** Describes a service that exists in this host's Pound. */
-  static Fields localService(long listener, long service, @Nullable Long port, String name) {
+  static Fields describeLocalService(
+      long listener, long service, @Nullable Long port, String name) {
     return service(listener, service, port, name, /* here= */ true);
   }
 
   /** Describes a backend that exists in this host's Pound. */
-  static Fields localBackend(HttpSession session, long port) {
+  static Fields describeLocalBackend(HttpSession session, long port) {
     return backend(session, port, /* here= */ true);
   }
 

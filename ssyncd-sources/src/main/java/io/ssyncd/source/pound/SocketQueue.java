@@ -54,7 +54,7 @@ final class SocketQueue {
    *
    * @return a bit mask of {@link #READABLE} and {@link #HUNG_UP}, or 0 on timeout
    */
-  int await(int timeoutMs) {
+  int awaitReadable(int timeoutMs) {
     pollfd.putInt(0, fd);
     pollfd.putShort(4, (short) READABLE);
     pollfd.putShort(6, (short) 0);

@@ -50,15 +50,16 @@ final class StandbySessionPublisher {
   void onSessionReported(Mirrored mirrored, boolean dumping) {
     HttpSession session = mirrored.session();
     if (dumping
-        && (isCoveredBy(session, mirrored.previous()) || !isFromCurrentStandbyPeriod(session))) {
+        && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionBeforeLastEvent())
+            || !isFromCurrentStandbyPeriod(session))) {
       return;
     }
     HttpSession sent = link.sent().get(session.key());
     HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
-    if (replicatedForm == null || (dumping && isCoveredBy(session, sent))) {
+    if (replicatedForm == null || (dumping && hasSameBackendAndIsNoNewerThan(session, sent))) {
       return;
     }
-    if (mirrored.previous() == null && sent == null) {
+    if (mirrored.versionBeforeLastEvent() == null && sent == null) {
       created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
     // Publish every update of a session that was recently created on this standby, without the
@@ -102,7 +103,8 @@ final class StandbySessionPublisher {
         || Math.abs(now.lastAccessMs() - before.lastAccessMs()) >= interval;
   }
 
-  private static boolean isCoveredBy(HttpSession session, @Nullable HttpSession other) {
+  private static boolean hasSameBackendAndIsNoNewerThan(
+      HttpSession session, @Nullable HttpSession other) {
     return other != null
         && other.backend() == session.backend()
         && other.lastAccessMs() / 1000 >= session.lastAccessMs() / 1000;

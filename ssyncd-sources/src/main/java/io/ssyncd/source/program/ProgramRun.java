@@ -89,9 +89,9 @@ public final class ProgramRun {
 
   private ChildProcess launch() throws IOException {
     return new ProcessLauncher(command)
-        .inRootDirectory()
+        .runInRootDirectory()
         .mergeErrorsIntoOutput()
-        .withoutInput()
+        .readInputFromDevNull()
         .editEnvironment(
             environment -> {
               environment.keySet().removeIf(name -> name.startsWith(PREFIX));

@@ -297,7 +297,7 @@ final class ConntrackEvents {
     }
 
     void kill() {
-      warnIfSurvivors(child.kill());
+      warnIfChildProcessesSurvived(child.kill());
     }
 
     /**
@@ -305,10 +305,10 @@ final class ConntrackEvents {
      * still be unread.
      */
     void killOrphans() {
-      warnIfSurvivors(child.killOrphans());
+      warnIfChildProcessesSurvived(child.killOrphans());
     }
 
-    private static void warnIfSurvivors(boolean allGone) {
+    private static void warnIfChildProcessesSurvived(boolean allGone) {
       if (!allGone) {
         log.warn(
             "The conntrack program was killed, but one of its child processes is still running.");

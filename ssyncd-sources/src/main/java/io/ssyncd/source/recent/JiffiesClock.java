@@ -124,7 +124,7 @@ public final class JiffiesClock {
       current = calibrate();
       calibration = current;
     }
-    return current.moment();
+    return current.captureCurrentMoment();
   }
 
   /** Returns the number of calibrations. More than one indicates a clock jump. */
@@ -215,9 +215,9 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.impliedBaseNanos(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateFirstJiffyStartNanos(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.impliedBaseNanos(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateFirstJiffyStartNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // The counter advanced between the previous reading and this one. The start of a jiffy is
@@ -277,7 +277,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = impliedBaseNanos(reading);
+      long begin = estimateFirstJiffyStartNanos(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -287,7 +287,7 @@ public final class JiffiesClock {
      * Returns the {@link System#nanoTime()} at which the first jiffy of this calibration started,
      * as estimated from one reading. The true start is no later.
      */
-    private long impliedBaseNanos(JiffiesReader.Reading reading) {
+    private long estimateFirstJiffyStartNanos(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -299,7 +299,7 @@ public final class JiffiesClock {
         // Retry, because a reading also appears late if this thread was descheduled during it.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = impliedBaseNanos(reading) - baseNanos;
+          long late = estimateFirstJiffyStartNanos(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;
@@ -321,7 +321,7 @@ public final class JiffiesClock {
       }
     }
 
-    JiffiesMoment moment() {
+    JiffiesMoment captureCurrentMoment() {
       long nanos = 0;
       Instant wall = Instant.EPOCH;
       long narrowest = Long.MAX_VALUE;

@@ -78,15 +78,15 @@ public final class JiffiesMoment {
   public long toWallMs(long stamp) {
     long ticks = width.since(jiffies, stamp);
     if (ticks <= 0) {
-      return ticks < 0 ? wallMs() : clamp(wallNanos - sinceTickNanos + tickNanos / 2);
+      return ticks < 0 ? wallMs() : toClampedWallMs(wallNanos - sinceTickNanos + tickNanos / 2);
     }
     if (ticks > wallNanos / tickNanos) {
       return 0;
     }
-    return clamp(wallNanos - sinceTickNanos - ticks * tickNanos + tickNanos / 2);
+    return toClampedWallMs(wallNanos - sinceTickNanos - ticks * tickNanos + tickNanos / 2);
   }
 
-  private long clamp(long nanos) {
+  private long toClampedWallMs(long nanos) {
     return Math.floorDiv(Math.max(0, Math.min(nanos, wallNanos)), NANOS_PER_MILLI);
   }
 

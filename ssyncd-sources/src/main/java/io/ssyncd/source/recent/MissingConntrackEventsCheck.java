@@ -58,14 +58,15 @@ final class MissingConntrackEventsCheck {
       firstClientNanos = clients == 0 ? now : firstClientNanos;
       clients = Math.min(MIN_CLIENTS, clients + newClients);
       if (areEventsDisabled()) {
-        warn("net.netfilter.nf_conntrack_events is 0");
+        warnAboutMissingEvents("net.netfilter.nf_conntrack_events is 0");
       } else if (clients == MIN_CLIENTS && now - firstClientNanos >= MIN_DURATION_NANOS) {
-        warn("no rule on this host uses conntrack, or this host drops the clients' packets");
+        warnAboutMissingEvents(
+            "no rule on this host uses conntrack, or this host drops the clients' packets");
       }
     }
   }
 
-  private void warn(String why) {
+  private void warnAboutMissingEvents(String why) {
     String text =
         "conntrack reports no new flows, so new clients are detected only by the periodic scan of"
             + " the xt_recent tables. Likely cause: "

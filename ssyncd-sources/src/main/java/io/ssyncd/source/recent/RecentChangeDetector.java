@@ -53,7 +53,7 @@ final class RecentChangeDetector {
   }
 
   /** Returns the number of previously unknown rows that packets created. */
-  int newClients() {
+  int newClientCount() {
     return newClients;
   }
 

@@ -115,7 +115,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanStats() {
+  PollSchedule.Pace mostExpensiveTableStats() {
     return latestScanStats;
   }
 
@@ -327,7 +327,7 @@ final class RecentPoller implements Runnable {
       } else {
         changed = changes.publishChanges();
       }
-      newClients += changes.newClients();
+      newClients += changes.newClientCount();
       if (changes.usedJiffiesClock()) {
         health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }

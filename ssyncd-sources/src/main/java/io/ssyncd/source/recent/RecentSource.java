@@ -153,7 +153,8 @@ public final class RecentSource implements SessionSource {
             "Number of times that the conntrack program exited unexpectedly or failed to start.",
             newFlows.restartCount()));
     RecentPoller current = poller;
-    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.scanStats();
+    PollSchedule.Pace pace =
+        current == null ? PollSchedule.Pace.NONE : current.mostExpensiveTableStats();
     all.add(
         Figure.counter(
             "recent_looks",

@@ -126,7 +126,7 @@ public final class RecentTableParser {
       }
     } else {
       cursor.reset(bytes, from, to);
-      String problem = parse();
+      String problem = parseRowOrDescribeError();
       if (problem == null) {
         handler.row(row);
       } else {
@@ -149,7 +149,7 @@ public final class RecentTableParser {
    * Parses the current line into the reusable row. Returns null on success, or a description of the
    * error at the cursor's position.
    */
-  private @org.jspecify.annotations.Nullable String parse() {
+  private @org.jspecify.annotations.Nullable String parseRowOrDescribeError() {
     row.clear();
     if (!cursor.consumeLiteral(SRC)) {
       return "the line does not begin with src=";

@@ -65,7 +65,7 @@ final class RecentTableTracker {
     boolean changed = names.size() != present.size() || !present.containsAll(names);
     if (changed) {
       handleRemovedTables(names);
-      names.forEach(this::addIfNew);
+      names.forEach(this::trackTableIfNew);
     }
     first = false;
     if (changed || now - missingCheckedAt >= MISSING_CHECK_NANOS) {
@@ -143,7 +143,7 @@ final class RecentTableTracker {
     present.removeAll(gone);
   }
 
-  private void addIfNew(String name) {
+  private void trackTableIfNew(String name) {
     if (present.add(name) && !first) {
       int held = reporter.table().counts().getOrDefault(Scope.table(name), 0);
       log.info(

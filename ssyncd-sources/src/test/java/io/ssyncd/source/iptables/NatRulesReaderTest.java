@@ -23,10 +23,10 @@ class NatRulesReaderTest {
     };
     try (NetworkNamespace host = NetworkNamespace.create();
         NatRulesReader reader = new NatRulesReader()) {
-      assertThat(host.call(reader::read)).isEqualTo(NatRules.NONE);
+      assertThat(host.callInNamespace(reader::read)).isEqualTo(NatRules.NONE);
       for (String[] step : steps) {
         host.run((iptables + " -w -t nat " + step[0]).split(" ", -1));
-        NatRules rules = host.call(reader::read);
+        NatRules rules = host.callInNamespace(reader::read);
         assertThat(rules.dnat() + " " + rules.snat()).as(step[0]).isEqualTo(step[1]);
       }
     }

@@ -32,7 +32,7 @@ class FieldTypesTest {
     "0x9313,           ether_addr . inet_proto . mark, 0200000a0bff00000600000000000201,"
         + " 02:00:00:0a:0b:ff . 6 . 0x201",
   })
-  void fieldsAreWrittenAsNftDoes(String code, String name, String hex, String text) {
+  void formatsAndParsesFieldsInNftSyntax(String code, String name, String hex, String text) {
     FieldTypes types = FieldTypes.of(Integer.decode(code)).orElseThrow();
     assertThat(types).hasToString(name);
     assertThat(types.code()).isEqualTo(Integer.decode(code));

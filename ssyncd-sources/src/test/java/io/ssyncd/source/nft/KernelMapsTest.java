@@ -58,7 +58,8 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void elementsOfEveryTypeAreWrittenAsNftReadsThem(NftAccessMethod accessMethod) throws Exception {
+  void nftProgramReadsBackWrittenElementsOfEveryType(NftAccessMethod accessMethod)
+      throws Exception {
     List<String> types =
         List.of(
             "ipv4_addr = 10.1.0.7",

@@ -47,8 +47,8 @@ class NetfilterEventsTest {
   @Test
   void reportsFlowsAndRuleChangesButNotOwnWrites() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create();
-        NftMaps maps = namespace.call(HostMaps::open);
-        NetfilterEvents unused = namespace.call(() -> new NetfilterEvents(listener))) {
+        NftMaps maps = namespace.callInNamespace(HostMaps::open);
+        NetfilterEvents unused = namespace.callInNamespace(() -> new NetfilterEvents(listener))) {
       // Change the rules until the first event arrives, which proves that the listener has
       // subscribed.
       while (events.isEmpty()) {

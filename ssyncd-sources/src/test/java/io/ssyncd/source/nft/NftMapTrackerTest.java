@@ -209,7 +209,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void staleElementOmittedFromTheFirstListingDoesNotShortenItsRecord() {
+  void staleElementMissedByFirstScanDoesNotShortenReplicatedLifetime() {
     replicate(ONE, LIFE);
     pollWithoutTheElement();
 

@@ -18,7 +18,7 @@ class NftMapsTest {
     try (NetworkNamespace namespace = NetworkNamespace.create()) {
       namespace.run("nft", "add table inet shop");
       namespace.run("nft", "add map inet shop clients { type ipv4_addr : mark; timeout 2m; }");
-      try (NftMaps maps = namespace.call(HostMaps::open)) {
+      try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
         MapShape clients = maps.find("inet shop clients").orElseThrow();
         assertThat(maps.all()).containsExactly(clients);
         assertThat(clients.objection()).isEmpty();

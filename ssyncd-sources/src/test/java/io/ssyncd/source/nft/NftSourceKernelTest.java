@@ -54,7 +54,7 @@ class NftSourceKernelTest {
   void createSource() throws Exception {
     namespace = NetworkNamespace.create();
     reloadRuleset();
-    maps = namespace.call(HostMaps::open);
+    maps = namespace.callInNamespace(HostMaps::open);
     source = new NftSource(config(Duration.ofMillis(200)));
   }
 
@@ -76,7 +76,7 @@ class NftSourceKernelTest {
    */
   private void start() throws Exception {
     boolean unused =
-        namespace.call(
+        namespace.callInNamespace(
             () -> {
               source.start(intake);
               return true;
@@ -154,7 +154,7 @@ class NftSourceKernelTest {
     assertThat(replicatedCount()).isEqualTo(20_000);
 
     Set<Bytes> listed = new HashSet<>();
-    try (NftMaps secondSocket = namespace.call(HostMaps::open)) {
+    try (NftMaps secondSocket = namespace.callInNamespace(HostMaps::open)) {
       NftMaps shrinking =
           new ObservedMaps(
               maps,

@@ -187,7 +187,7 @@ class NftSourceTest {
   }
 
   @Test
-  void knowsWhichElementsItHasSeenInTheCurrentMap() {
+  void sourceRemembersSeenElementsUntilMapIsRecreatedOrSourceStops() {
     MapShape map = kernel.shape(MAP);
     assertThat(source.has(map, client(1))).isFalse();
     startWith(3);

@@ -57,7 +57,7 @@ class NftTextTest {
     for (String line : List.of("", "\t}", "\tmap m {", "\t\ttype ipv4_addr", "}", "# handle 7")) {
       declarations.parseLine(line);
     }
-    assertThat(declarations.shapes()).isEmpty();
+    assertThat(declarations.parsedMaps()).isEmpty();
   }
 
   private static Bytes address(int first, int last) {

@@ -14,7 +14,7 @@ class TableRulesTest {
   void netlinkAndTheNftProgramFindTheSameActiveRules() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
-        NftMaps netlink = host.call(NetlinkMaps::new);
+        NftMaps netlink = host.callInNamespace(NetlinkMaps::new);
         NftMaps program = new NftProgramMaps(List.of("ip", "netns", "exec", host.name()))) {
       host.run(
           "nft",

@@ -199,7 +199,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void aRecordThatComesAgainAfterABrokenConnectionCountsOnce() throws Exception {
+  void recordResentAfterReconnectIsCountedOnce() throws Exception {
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     importer.onDisconnected();
@@ -373,7 +373,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void liveUpdatesOverruleFutureTimestamps() throws Exception {
+  void liveUpdateCorrectsClockEstimateSkewedByFutureTimestampInDump() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     long year = 365L * 86_400 * HZ;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);

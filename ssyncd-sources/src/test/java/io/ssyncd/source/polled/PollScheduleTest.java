@@ -44,7 +44,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void hintIsNotDelayedToBatchTables() {
+  void earlyPollRequestIsNotPostponedToPollTablesTogether() {
     recordUnchangedPolls("A", 100_000);
     schedule.hint(5 * MS);
     assertThat(schedule.idle(Set.of("A"), 5 * MS, 1000 * MS)).isEqualTo(10 * MS);
@@ -93,7 +93,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void theShareOfTimeIsBoundedOverAllTables() {
+  void totalCpuShareOfPollingAllTablesIsBounded() {
     for (int i = 0; i < 4000; i++) {
       schedule.read("T" + i % 1000, 0, MS, true);
     }
@@ -105,7 +105,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void hintAdvancesThePollOfCheapTablesOnly() {
+  void earlyPollRequestAffectsOnlyTablesThatAreCheapToRead() {
     recordUnchangedPolls("small", 20_000);
     recordUnchangedPolls("large", 300 * MS);
     long large = schedule.due("large", 0);
@@ -119,7 +119,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void hintLongAfterTheLastPollTriggersAnImmediatePoll() {
+  void earlyPollRequestLongAfterTheLastPollIsServedImmediately() {
     recordUnchangedPolls("T", 20_000);
     schedule.hint(70 * MS);
     assertThat(schedule.due("T", 70 * MS)).isEqualTo(70 * MS);
@@ -130,7 +130,7 @@ class PollScheduleTest {
    * regular poll, and so was useless.
    */
   @Test
-  void hintTriggersAnImmediatePollEvenWithManyTables() {
+  void earlyPollRequestIsServedImmediatelyEvenWithManyTables() {
     for (int i = 0; i < 100; i++) {
       recordUnchangedPolls("T" + i, 100_000);
     }
@@ -164,7 +164,7 @@ class PollScheduleTest {
 
   /** Simulated time advances by the duration of the polls and of the pauses between them. */
   @Test
-  void continuousHintsStayWithinTheirCpuShare() {
+  void continuousEarlyPollRequestsStayWithinTheCpuBudget() {
     long cost = 50_000;
     int tables = 100;
     long now = 0;

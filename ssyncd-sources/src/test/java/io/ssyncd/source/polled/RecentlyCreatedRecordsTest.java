@@ -12,25 +12,25 @@ class RecentlyCreatedRecordsTest {
 
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
-  private boolean isUnsettledWhenNoted(long atMs) {
+  private boolean recordCreationAndCheckIfRecent(long atMs) {
     created.onCreated(KEY, atMs);
     return created.wasCreatedRecently(KEY, atMs);
   }
 
   @Test
-  void aSessionInUseStaysSettledAndALaterOneStartsUnsettled() {
-    assertThat(isUnsettledWhenNoted(0)).isTrue();
+  void sessionKeyCountsAsRecentlyCreatedAgainOnlyAfterLongIdlePeriod() {
+    assertThat(recordCreationAndCheckIfRecent(0)).isTrue();
     for (int i = 1; i <= 4; i++) {
-      assertThat(isUnsettledWhenNoted(i * EXPIRY_MS / 2)).isFalse();
+      assertThat(recordCreationAndCheckIfRecent(i * EXPIRY_MS / 2)).isFalse();
     }
-    assertThat(isUnsettledWhenNoted(3 * EXPIRY_MS)).isTrue();
+    assertThat(recordCreationAndCheckIfRecent(3 * EXPIRY_MS)).isTrue();
   }
 
   @Test
-  void theSuccessorOfADroppedSessionIsSettledButNotThatOfAnExpiredOne() {
+  void recreatedSessionCountsAsNewAfterExpiryButNotAfterDeletion() {
     created.onDeleted(KEY, 0);
-    assertThat(isUnsettledWhenNoted(1_000)).isFalse();
+    assertThat(recordCreationAndCheckIfRecent(1_000)).isFalse();
     created.onExpired(KEY);
-    assertThat(isUnsettledWhenNoted(2_000)).isTrue();
+    assertThat(recordCreationAndCheckIfRecent(2_000)).isTrue();
   }
 }

@@ -15,7 +15,7 @@ class DeafAdviceTest {
   private static final Path SOCKET = Path.of("/tmp/shop.sock");
 
   @Test
-  void advisesKillOnlyWhileTheWorkerHasAMonitor() throws Exception {
+  void warningAdvisesKillingPoundWorkerOnlyIfAMonitorProcessWouldRestartIt() throws Exception {
     // A subshell has its parent's name and command line, as Pound's worker does.
     Process monitor = new ProcessBuilder("sh", "-c", "( echo up; read y; exit 0 ); exit 0").start();
     try {
@@ -42,7 +42,7 @@ class DeafAdviceTest {
    * operator's own process group.
    */
   @Test
-  void namesNoPidOfAnotherPidNamespace() {
+  void warningOmitsPidAndKillAdviceForPoundInAnotherPidNamespace() {
     Warning warning = PoundLinkHealth.noEventsWarning(SOCKET, new PeerProcess(0, 1));
 
     assertThat(warning.fields()).isEmpty();

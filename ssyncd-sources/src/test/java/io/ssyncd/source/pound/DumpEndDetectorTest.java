@@ -54,7 +54,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void dumpIsCompleteOnceTheMarkerIsConsumedAndPendingBytesAreRead() throws IOException {
+  void dumpEndsOncePoundHasReadTheEndMarkerAndAllReceivedBytesAreRead() throws IOException {
     assertThat(advance(0, 1)).isNull();
     wire.unsent = OptionalInt.of(0);
     dump.onCanary(CANARY);
@@ -71,7 +71,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void markerIsDelayedUntilDumpDataCanHaveArrived() throws IOException {
+  void endMarkerIsNotSentBeforePoundHadTimeToStartTheDump() throws IOException {
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 10)).isNull();
     assertThat(advance(0, 14)).isNull();
@@ -81,7 +81,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void markerIsRetriedWhileASinkIsSending() throws IOException {
+  void sendingTheEndMarkerIsRetriedIfTheSocketIsBusyWithSessionWrites() throws IOException {
     wire.unsent = OptionalInt.of(0);
     wire.busy = true;
     dump.onCanary(CANARY);
@@ -92,7 +92,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void markerDoesNotCountAsConsumedIfPoundExited() throws IOException {
+  void dumpDoesNotCompleteIfPoundExitsAfterTheEndMarkerIsSent() throws IOException {
     dump.onCanary(CANARY);
     wire.unsent = OptionalInt.of(0);
     assertThat(advance(0, 1)).isNull();
@@ -108,7 +108,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void dumpWithoutItsCanaryDoesNotProveLiveness() throws IOException {
+  void dumpLackingTheCurrentProbeSessionDoesNotProveThatPoundSendsEvents() throws IOException {
     dump.onCanary(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

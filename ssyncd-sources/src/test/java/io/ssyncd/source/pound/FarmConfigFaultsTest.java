@@ -196,7 +196,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void includesAreBounded() throws Exception {
+  void rejectsRecursiveIncludesAndTooManyIncludedFiles() throws Exception {
     Path itself = file("itself.cfg", "Include \"itself.cfg\"\n");
     file("empty.inc", "");
     Path many = file("many.cfg", "Include \"empty.inc\"\n".repeat(PoundConfigLineReader.MAX_FILES));

@@ -100,7 +100,7 @@ class FarmConfigTest {
     "1, 1, 0, 127.0.0.1, 60, ",
     "1, 1, 0, 127.0.0.1, 61, EXPIRED",
   })
-  void aSessionThatDoesNotFitIsRefusedWithItsReason(
+  void reportsWhyAnExpiredOrMismatchedSessionIsRejected(
       long listener, long service, long backend, String address, int ageSeconds, Reason reason)
       throws Exception {
     HttpSession session =
@@ -177,7 +177,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void theFileOfAnotherFarmIsRefused() throws Exception {
+  void rejectsConfigFileWithDifferentOrMissingFarmName() throws Exception {
     Path shop = resource("shop.cfg");
     Path nameless = file("nameless.cfg", "Daemon 0\n");
 
@@ -229,7 +229,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void theNewestModificationIsThatOfAnyFileOrIncludedDirectory() throws Exception {
+  void newestModificationTimeCoversMainFileAndIncludedFilesAndDirectories() throws Exception {
     Files.createDirectory(dir.resolve("d"));
     Path inDirectory = file("d/a.cfg", "Alive 5\n");
     Path included = file("b.inc", "Grace 1\n");

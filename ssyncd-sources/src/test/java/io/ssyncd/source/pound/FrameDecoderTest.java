@@ -87,7 +87,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void idsKeepAll32Bits() {
+  void decodesListenerServiceAndBackendIdsWithoutTruncation() {
     for (long id : new long[] {300, 0x1_0000, 0x7FFF_FFFFL, 0x8000_0000L, 0xFFFF_FFFFL}) {
       byte[] bytes = ProtocolCaptures.bytes("10");
       for (int i = 0; i < 12; i++) {
@@ -210,7 +210,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aConsumerThatThrowsLosesItsOwnFrameOnly() throws Exception {
+  void decodingResumesAtTheNextFrameAfterTheConsumerThrows() throws Exception {
     FrameDecoder decoder = new FrameDecoder(Frames.FARM);
     ByteBuffer in = ByteBuffer.wrap(ProtocolCaptures.bytes("02"));
     List<Frame> frames = new ArrayList<>();
@@ -229,7 +229,7 @@ class FrameDecoderTest {
   }
 
   @Test
-  void aDirectBufferIsReadAsAnyOther() throws Exception {
+  void decodesFramesFromADirectByteBuffer() throws Exception {
     byte[] bytes = ProtocolCaptures.bytes("28");
     ByteBuffer direct = ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
     List<Frame> frames = new ArrayList<>();

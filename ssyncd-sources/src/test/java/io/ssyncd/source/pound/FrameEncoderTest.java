@@ -75,7 +75,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void idsKeepAll32Bits() throws Exception {
+  void encodesListenerServiceAndBackendIdsWithoutTruncation() throws Exception {
     for (long id : new long[] {300, 0x1_0000, Integer.MAX_VALUE}) {
       HttpSession session =
           new HttpSession(
@@ -136,7 +136,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void theMarkerIsAFrameThatPoundIgnores() throws Exception {
+  void dumpEndMarkerIsEncodedAsAFrameTypeThatPoundIgnores() throws Exception {
     ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
 
     int size = FrameEncoder.marker("f1", frame);

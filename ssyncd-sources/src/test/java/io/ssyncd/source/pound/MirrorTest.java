@@ -20,7 +20,7 @@ class MirrorTest {
   }
 
   @Test
-  void sessionsMissingFromADumpAreRemovedAsOlder() {
+  void removesSessionsNotSeenInTheLatestDump() {
     mirror.put(session(0, "a"), 1);
     mirror.put(session(0, "b"), 1);
     mirror.put(session(0, "b"), 2);
@@ -35,7 +35,7 @@ class MirrorTest {
   }
 
   @Test
-  void removeOlderKeepsSessionsThatFailThePredicate() {
+  void removeIfNotSeenSinceKeepsSessionsThatFailThePredicate() {
     mirror.put(session(0, "a"), 1);
     assertThat(mirror.removeIfNotSeenSince(2, session -> false)).isEmpty();
     assertThat(mirror.size()).isEqualTo(1);

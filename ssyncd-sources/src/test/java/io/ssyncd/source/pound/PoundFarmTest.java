@@ -176,7 +176,7 @@ class PoundFarmTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("changes")
-  void aSessionFollowsItsServiceAndBackendOrIsRefused(
+  void afterConfigChangeSessionMapsToTheSameServiceAndBackendOrIsRejected(
       String change, String before, String after, Object expected) throws Exception {
     HttpSession session = farm(before).labelled(sessionAt(0, 0, 1)).orElseThrow();
     PoundFarm.Place place = farm(after).place(session);

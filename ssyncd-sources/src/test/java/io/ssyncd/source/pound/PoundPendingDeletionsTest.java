@@ -51,7 +51,7 @@ class PoundPendingDeletionsTest {
     assertThat(held.add(key(0, "c"), 0L, 1)).isTrue();
     assertThat(held.add(key(0, "d"), 0L, 1)).isFalse();
     assertThat(held.add(key(0, "a"), 0L, 1)).isTrue();
-    assertThat(held.overflows()).isEqualTo(1);
+    assertThat(held.overflowCount()).isEqualTo(1);
     assertThat(held.size()).isEqualTo(3);
   }
 
@@ -63,7 +63,7 @@ class PoundPendingDeletionsTest {
     held.add(key(1, "b"), 0L, 1);
     Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
     assertThat(held.affectedBackends(service)).containsExactly(0L, 1L);
-    held.discardUnreported(service);
+    held.discardUnsubmittedDeletions(service);
     assertThat(held.discardedCount()).isEqualTo(1);
     assertThat(held.unreportedCount(service)).isZero();
     assertThat(held.affectedBackends(service)).isEmpty();

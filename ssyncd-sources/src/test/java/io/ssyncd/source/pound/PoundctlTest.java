@@ -226,7 +226,7 @@ class PoundctlTest {
   /** The script's child process keeps the output pipe open and must be killed too. */
   @Test
   @Timeout(60)
-  void aToolThatHangsIsKilled() throws Exception {
+  void hungPoundctlIsKilledAfterTheTimeout() throws Exception {
     Poundctl hanging =
         tool("sleep 600 & echo $! > " + directory + "/pid; wait", Duration.ofMillis(500));
     assertThatThrownBy(() -> hanging.list(this::recordSession))

@@ -32,7 +32,7 @@ class ProcessBindingTest {
   }
 
   @Test
-  void rejectsAProcessThatAppearsAfterTheStart() {
+  void rejectsPoundProcessThatConnectsOnlyAfterBinding() {
     binding.bind(null, null);
     assertThat(binding.accepts(FIRST)).isFalse();
   }

@@ -10,32 +10,32 @@ class ReadBackScheduleTest {
   private final ReadBackSchedule schedule = new ReadBackSchedule();
 
   @Test
-  void aSmallFarmIsDumpedAfterAQuarterOfItWasSent() {
-    assertThat(schedule.isDue(500, 1, 0)).isTrue();
-    assertThat(schedule.isDue(10_000, 100, 0)).isFalse();
-    assertThat(schedule.isDue(10_000, 2_500, 0)).isTrue();
+  void dumpOfSmallFarmIsDueOnceAQuarterOfItsSessionsWereWritten() {
+    assertThat(schedule.isDumpDue(500, 1, 0)).isTrue();
+    assertThat(schedule.isDumpDue(10_000, 100, 0)).isFalse();
+    assertThat(schedule.isDumpDue(10_000, 2_500, 0)).isTrue();
     schedule.onDumpRequested(0);
-    assertThat(schedule.isDue(10_000, 2_500, SECOND)).as("just after a dump").isFalse();
-    assertThat(schedule.isDue(10_000, 2_500, 10 * SECOND)).isTrue();
+    assertThat(schedule.isDumpDue(10_000, 2_500, SECOND)).as("just after a dump").isFalse();
+    assertThat(schedule.isDumpDue(10_000, 2_500, 10 * SECOND)).isTrue();
   }
 
   @Test
   void aLargeFarmIsDumpedOnlyAfterPoundDeletedASessionEarly() {
-    assertThat(schedule.isDue(1_000, 500_000, 0)).isFalse();
-    schedule.onSessionDeletedEarly();
-    assertThat(schedule.isDue(100_000, 1, 0)).isTrue();
+    assertThat(schedule.isDumpDue(1_000, 500_000, 0)).isFalse();
+    schedule.onSessionDeletedBeforeExpiry();
+    assertThat(schedule.isDumpDue(100_000, 1, 0)).isTrue();
     schedule.onDumpRequested(0);
-    assertThat(schedule.isDue(100_000, 1, 0)).isFalse();
+    assertThat(schedule.isDumpDue(100_000, 1, 0)).isFalse();
   }
 
   @Test
-  void noDumpStartsWhileTheNextSweepIsExpected() {
+  void noDumpIsDueWhilePoundIsExpectedToRemoveExpiredSessions() {
     schedule.onSessionExpired(0);
-    assertThat(schedule.isDue(500, 1, 50 * SECOND)).isTrue();
-    assertThat(schedule.isDue(500, 1, 60 * SECOND)).isFalse();
-    assertThat(schedule.isDue(500, 1, 119 * SECOND)).isFalse();
-    assertThat(schedule.isDue(500, 1, 130 * SECOND)).isTrue();
-    schedule.onSessionDeletedEarly();
-    assertThat(schedule.isDue(500, 1, 60 * SECOND)).as("unless sessions are missing").isTrue();
+    assertThat(schedule.isDumpDue(500, 1, 50 * SECOND)).isTrue();
+    assertThat(schedule.isDumpDue(500, 1, 60 * SECOND)).isFalse();
+    assertThat(schedule.isDumpDue(500, 1, 119 * SECOND)).isFalse();
+    assertThat(schedule.isDumpDue(500, 1, 130 * SECOND)).isTrue();
+    schedule.onSessionDeletedBeforeExpiry();
+    assertThat(schedule.isDumpDue(500, 1, 60 * SECOND)).as("unless sessions are missing").isTrue();
   }
 }

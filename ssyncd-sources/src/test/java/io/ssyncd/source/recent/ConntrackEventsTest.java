@@ -50,7 +50,7 @@ class ConntrackEventsTest {
   }
 
   @Test
-  void anyOutputTriggersAHintAndStopEndsTheProcess() throws Exception {
+  void conntrackOutputInvokesTheCallbackAndStopTerminatesConntrack() throws Exception {
     start("echo \"$@\" > '" + dir + "/args'\necho $$ > '" + dir + "/pid'\necho x\nexec sleep 100");
     await().until(() -> hints.get() == 1);
     awaitPid();

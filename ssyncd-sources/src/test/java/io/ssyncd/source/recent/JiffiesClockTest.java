@@ -33,7 +33,7 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100,100", "100,250", "250,1000", "1000,100", "300,250", "1000,1000"})
-  void anAgeIsCarriedBetweenHostsToWithinATickOfEach(int hzThere, int hzHere) {
+  void conversionBetweenHostsPreservesTimestampAgeWithinOneTickPerHost(int hzThere, int hzHere) {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     JiffiesMoment there = moment(JiffiesWidth.BITS_64, hzThere, 4_294_967_296L + 7_000_000);
@@ -51,7 +51,7 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100", "250", "300", "1000"})
-  void aStampTranslatedBackIsTheSameOnTheSameHost(int hz) {
+  void jiffiesSurviveRoundTripThroughWallClockTimeWithinOneTick(int hz) {
     JiffiesMoment moment = moment(JiffiesWidth.BITS_64, hz, 5_000_000_000L);
     for (long ticks = 1; ticks < 5000; ticks++) {
       long stamp = 5_000_000_000L - ticks;
@@ -136,7 +136,8 @@ class JiffiesClockTest {
 
   /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
-  void delayedReadingIsNotTimestampedBeforeItsJiffiesValue(@TempDir Path dir) throws Exception {
+  void slowTimerListReadIsTimestampedAfterTheJiffiesValueWasSampled(@TempDir Path dir)
+      throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =

@@ -159,7 +159,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void aTableThatStaysEmptyIsWrittenBackOnce() {
+  void recreatedTableThatStaysEmptyTriggersOnlyOneRestoreRequest() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
     await().until(() -> intake.replacementCount() == 1);

@@ -86,7 +86,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void doesNotWarnAboutAMissingTableThatAnotherSinkWrites() {
+  void doesNotWarnAboutMissingXtRecentIfEntriesAreStoredInAnotherForm() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     tables.takenInElsewhere(Scope.table("T")::equals);
     files.setModuleLoaded(false);
@@ -122,7 +122,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void aSourceThatIsStoppedWarnsOfNothing() {
+  void stoppedSourceReportsNoWarnings() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.drop("T");
     await().until(() -> hasWarning("table-missing"));
@@ -212,7 +212,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void changesThatTheIntakeDroppedAreFoundAgain() {
+  void resyncRecoversChangesDroppedByAFullIngestQueue() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     intake.setFull(true);
     files.set(
@@ -320,7 +320,7 @@ class RecentSourceTest extends RecentSourceFixture {
    * The poll in progress may already have passed the new row's position, so another poll is needed.
    */
   @Test
-  void hintDuringAPollTriggersAnotherPoll() throws Exception {
+  void earlyScanRequestDuringAScanTriggersAnotherScan() throws Exception {
     RecentConfig config = tables.config().withInterval(Duration.ofMinutes(1));
     tables = new KernelTables(config, files, tables.clock());
     SourceHealth health = new SourceHealth();

@@ -50,7 +50,7 @@ final class Balancer implements AutoCloseable {
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .configure(
-                KeepalivedConfig.install(
+                KeepalivedConfig.installScriptsAndBuildConfig(
                     setup.distribution(), setup.gate(), number, directory, daemon.processName()));
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
@@ -114,7 +114,7 @@ final class Balancer implements AutoCloseable {
     runShell("echo " + (on ? 1 : 0) + " >/proc/sys/net/ipv4/ip_forward");
   }
 
-  void setLink(boolean up) throws IOException, InterruptedException {
+  void setLinkUp(boolean up) throws IOException, InterruptedException {
     network.setLinkUp(namespace, up);
   }
 
@@ -127,9 +127,9 @@ final class Balancer implements AutoCloseable {
       if (i > 0) {
         Thread.sleep(phaseDuration.toMillis());
       }
-      setLink(false);
+      setLinkUp(false);
       Thread.sleep(phaseDuration.toMillis());
-      setLink(true);
+      setLinkUp(true);
     }
   }
 
@@ -181,7 +181,7 @@ final class Balancer implements AutoCloseable {
    * survive.
    */
   void powerOff() throws IOException, InterruptedException {
-    setLink(false);
+    setLinkUp(false);
     killProcesses();
     runShell(
         """
@@ -199,7 +199,7 @@ final class Balancer implements AutoCloseable {
    * Does not wait for ssyncd to become ready.
    */
   void boot() throws IOException, InterruptedException {
-    setLink(true);
+    setLinkUp(true);
     setForwarding(true);
     loadNftRules();
     loadIptablesRules();

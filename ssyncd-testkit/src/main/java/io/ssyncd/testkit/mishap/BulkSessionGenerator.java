@@ -52,7 +52,7 @@ final class BulkSessionGenerator {
     BulkSessionGenerator load = new BulkSessionGenerator(count, perSecond, limit);
     ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
     try {
-      return clientHost.call(
+      return clientHost.callInNamespace(
           () -> {
             Callable<Void> sender = load::sendRequests;
             for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
@@ -71,7 +71,7 @@ final class BulkSessionGenerator {
         socket.setSoTimeout(TIMEOUT_MILLIS);
         socket.connect(
             new InetSocketAddress(MishapFarms.VIP, FarmKind.HTTP.port()), TIMEOUT_MILLIS);
-        BufferedReader in = HttpMessages.reader(socket);
+        BufferedReader in = HttpMessages.createReader(socket);
         while (shouldContinue()) {
           long due = startNanos + started.getAndIncrement() * 1_000_000_000L / perSecond;
           TimeUnit.NANOSECONDS.sleep(due - System.nanoTime());

@@ -68,7 +68,7 @@ final class FalseAlarmCheck {
     round.addNote("%d of %d polls did not exit 0".formatted(alarms, polls));
     round.addNote(
         "established clients moved: "
-            + MishapClientTraffic.describe(
+            + MishapClientTraffic.formatBackendChangeCounts(
                 testbed.traffic().findBackendChanges(MishapClientTraffic.BackendChange::regular)));
     if (alarms > 0) {
       round.fail("%d of %d polls did not exit 0: %s.".formatted(alarms, polls, causes));

@@ -48,7 +48,7 @@ final class HandoverCheck {
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
     Thread.sleep(MARGIN.toMillis());
-    traffic.interruptions().reset();
+    traffic.interruptionTracker().reset();
     handover.apply(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
     if (!Wait.until(
         TAKEOVER_LIMIT, () -> testbed.statuses().stream().anyMatch(Status::isServing))) {
@@ -69,12 +69,12 @@ final class HandoverCheck {
         .sendRequestFromEachClient()
         .ifPresent(failure -> round.fail("Clients were not served (" + failure + ")."));
 
-    Duration interruption = traffic.interruptions().longestInterruption();
+    Duration interruption = traffic.interruptionTracker().longestInterruption();
     longestInterruption = Collections.max(List.of(longestInterruption, interruption));
     round.addNote("interruption " + Wait.formatSeconds(interruption));
     checkRecoveryTime(recovery.orElse(MishapCheck.RECOVERY_LIMIT), round);
-    checkVipMoves(leader, testbed.vip().holdersSince(round.startNanos()), round);
-    checkClients(testbed, round);
+    checkVipMoves(leader, testbed.vipMonitor().newVipHoldersSince(round.startNanos()), round);
+    checkClientsKeptTheirBackends(testbed, round);
   }
 
   private void checkRecoveryTime(Duration time, Round round) {
@@ -93,7 +93,7 @@ final class HandoverCheck {
     }
   }
 
-  private void checkClients(MishapTestbed testbed, Round round) {
+  private void checkClientsKeptTheirBackends(MishapTestbed testbed, Round round) {
     MishapClientTraffic traffic = testbed.traffic();
     List<MishapClientTraffic.BackendChange> established =
         traffic.findBackendChanges(MishapClientTraffic.BackendChange::regular);
@@ -101,7 +101,7 @@ final class HandoverCheck {
         traffic.findBackendChanges(move -> !move.regular()).stream()
             .collect(
                 Collectors.partitioningBy(
-                    move -> testbed.vip().hasMovedAround(move.assignedAt(), NEAR_VIP_MOVE)));
+                    move -> testbed.vipMonitor().hasMovedAround(move.assignedAt(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();
@@ -111,18 +111,21 @@ final class HandoverCheck {
     round.addNote(
         "moved: %s established; of %d new clients %s near a VIP move and %s others"
             .formatted(
-                MishapClientTraffic.describe(established),
+                MishapClientTraffic.formatBackendChangeCounts(established),
                 traffic.countServedNewClients(),
-                MishapClientTraffic.describe(excused),
-                MishapClientTraffic.describe(others)));
+                MishapClientTraffic.formatBackendChangeCounts(excused),
+                MishapClientTraffic.formatBackendChangeCounts(others)));
     if (!established.isEmpty()) {
-      round.fail("Established clients moved: " + MishapClientTraffic.describe(established) + ".");
+      round.fail(
+          "Established clients moved: "
+              + MishapClientTraffic.formatBackendChangeCounts(established)
+              + ".");
     }
     if (!others.isEmpty()) {
       round.fail(
           "New clients moved that were not first served near a VIP move: %s, first served at %s."
               .formatted(
-                  MishapClientTraffic.describe(others),
+                  MishapClientTraffic.formatBackendChangeCounts(others),
                   others.stream()
                       .map(move -> Duration.ofNanos(move.assignedAt() - round.startNanos()))
                       .sorted()

@@ -19,7 +19,7 @@ final class HttpMessages {
 
   private HttpMessages() {}
 
-  static BufferedReader reader(Socket socket) throws IOException {
+  static BufferedReader createReader(Socket socket) throws IOException {
     return new BufferedReader(
         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII), BUFFER_CHARS);
   }

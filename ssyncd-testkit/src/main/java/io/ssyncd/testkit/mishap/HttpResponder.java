@@ -41,10 +41,10 @@ final class HttpResponder implements Closeable {
   HttpResponder(int port, Handler handler) throws IOException {
     this.server = new ServerSocket(port, BACKLOG);
     this.handler = handler;
-    threads.execute(this::accept);
+    threads.execute(this::acceptConnections);
   }
 
-  private void accept() {
+  private void acceptConnections() {
     try {
       while (true) {
         Socket connection = server.accept();
@@ -60,7 +60,7 @@ final class HttpResponder implements Closeable {
   private void serve(Socket connection) {
     try (connection) {
       connection.setSoTimeout(IDLE_MILLIS);
-      BufferedReader in = HttpMessages.reader(connection);
+      BufferedReader in = HttpMessages.createReader(connection);
       boolean keepAlive = true;
       while (keepAlive) {
         List<String> head = HttpMessages.readHead(in);

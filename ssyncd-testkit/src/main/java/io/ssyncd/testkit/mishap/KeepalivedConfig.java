@@ -28,20 +28,20 @@ final class KeepalivedConfig {
    *     /run/ssyncd and /etc/keepalived
    * @param process the process name that replaces {@code ssyncd}
    */
-  static String install(
+  static String installScriptsAndBuildConfig(
       Distribution distribution, PromotionGateMode gate, int number, Path home, String process)
       throws IOException {
     Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
     String text = new KeepalivedExample(Files.readString(example)).text();
     text = text.replaceAll("(?m)^ *#.*\n", "");
-    text = replace(text, "router_id lb1", "router_id lb" + number);
+    text = replaceRequiredMatch(text, "router_id lb1", "router_id lb" + number);
     text =
-        replace(
+        replaceRequiredMatch(
             text,
             " priority \\d+\n",
             " priority " + (KeepalivedExample.EXAMPLE_PRIORITY + 1 - number) + "\n");
-    text = replace(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
-    text = replace(text, "/run/ssyncd/", home.resolve("run") + "/");
+    text = replaceRequiredMatch(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
+    text = replaceRequiredMatch(text, "/run/ssyncd/", home.resolve("run") + "/");
     Path scripts = Files.createDirectories(home.resolve("keepalived"));
     for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
       Path copy =
@@ -50,14 +50,15 @@ final class KeepalivedConfig {
       text = text.replace(script.group(), copy.toString());
     }
     boolean strict = gate == PromotionGateMode.STRICT;
-    text = replace(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
-    return replace(
+    text = replaceRequiredMatch(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
+    return replaceRequiredMatch(
         text,
         "process ssyncd\n *weight -?\\d+",
         "process " + process + "\n    weight " + (strict ? 0 : -150));
   }
 
-  private static String replace(String text, String regex, String replacement) throws IOException {
+  private static String replaceRequiredMatch(String text, String regex, String replacement)
+      throws IOException {
     Matcher matcher = Pattern.compile(regex).matcher(text);
     if (!matcher.find()) {
       throw new IOException("The keepalived example has no line that matches " + regex + ".");

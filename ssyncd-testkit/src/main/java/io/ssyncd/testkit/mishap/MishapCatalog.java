@@ -1,7 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
-import static io.ssyncd.testkit.mishap.Mishap.persistent;
-import static io.ssyncd.testkit.mishap.Mishap.selfHealing;
+import static io.ssyncd.testkit.mishap.Mishap.persistentFault;
+import static io.ssyncd.testkit.mishap.Mishap.selfHealingFault;
 
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.SyncFrame;
@@ -52,46 +52,48 @@ final class MishapCatalog {
     Mishap.Action loadIptables = target -> target.balancer().loadIptablesRules();
     String flushIptables = "iptables-legacy -w -t nat -F";
     return List.of(
-        persistent("nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
+        persistentFault(
+            "nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // "nft flush table" deletes the table's rules but keeps its maps.
-        persistent("nft-rules-deleted", target -> flushNft(target, "table inet shop"), loadNft),
-        selfHealing("nft-map-flushed", target -> flushNft(target, "map inet shop clients4")),
-        persistent(
+        persistentFault(
+            "nft-rules-deleted", target -> flushNft(target, "table inet shop"), loadNft),
+        selfHealingFault("nft-map-flushed", target -> flushNft(target, "map inet shop clients4")),
+        persistentFault(
             "nft-backends-flushed", target -> flushNft(target, "set inet shop backends"), loadNft),
-        persistent(
+        persistentFault(
             "nft-masquerade-deleted",
             target -> flushNft(target, "chain inet shop answers"),
             loadNft),
-        selfHealing("nft-rules-reloaded", loadNft),
-        selfHealing(
+        selfHealingFault("nft-rules-reloaded", loadNft),
+        selfHealingFault(
             "nft-restarted",
             target -> {
               target.runShell("nft flush ruleset");
               loadNft.run(target);
             }),
-        persistent("iptables-flushed", target -> target.runShell(flushIptables), loadIptables),
-        persistent(
+        persistentFault("iptables-flushed", target -> target.runShell(flushIptables), loadIptables),
+        persistentFault(
             "iptables-prerouting-flushed",
             target -> target.runShell(flushIptables + " PREROUTING"),
             loadIptables),
-        persistent(
+        persistentFault(
             "iptables-postrouting-flushed",
             target -> target.runShell(flushIptables + " POSTROUTING"),
             loadIptables),
-        selfHealing("iptables-reloaded", loadIptables),
-        selfHealing(
+        selfHealingFault("iptables-reloaded", loadIptables),
+        selfHealingFault(
             "iptables-restarted",
             target -> {
               target.runShell(flushIptables);
               loadIptables.run(target);
             }),
-        selfHealing(
+        selfHealingFault(
             "recent-table-flushed",
             target ->
                 target.runShell(
                     "table=/proc/net/xt_recent/%s; [ ! -e $table ] || echo / >$table"
                         .formatted(MishapFarms.RECENT_TABLES.get(0)))),
-        persistent(
+        persistentFault(
             "forwarding-off",
             target -> target.balancer().setForwarding(false),
             target -> target.balancer().setForwarding(true)));
@@ -108,27 +110,28 @@ final class MishapCatalog {
     List<String> reordered = new ArrayList<>(MishapFarms.BACKENDS);
     Collections.reverse(reordered);
     return List.of(
-        persistent(
+        persistentFault(
             "pound-killed",
             target -> target.pound().close(),
             target -> target.balancer().startPound()),
-        persistent(
+        persistentFault(
             "pound-hung",
             target -> target.pound().worker().ifPresent(Signals::suspend),
             target -> target.pound().worker().ifPresent(Signals::resume)),
-        selfHealing("pound-restarted", target -> target.pound().restart()),
-        selfHealing("pound-worker-killed", MishapCatalog::killWorker),
-        persistent(
+        selfHealingFault("pound-restarted", target -> target.pound().restart()),
+        selfHealingFault("pound-worker-killed", MishapCatalog::killWorker),
+        persistentFault(
             "pound-deaf",
-            target -> connectToPound(target, true),
+            target -> disruptPoundSessionEvents(target, true),
             target -> target.pound().restart()),
-        selfHealing("pound-socket-probed", target -> connectToPound(target, false)),
-        selfHealing("pound-cfg-touched", restoreConfig),
-        persistent(
+        selfHealingFault("pound-socket-probed", target -> disruptPoundSessionEvents(target, false)),
+        selfHealingFault("pound-cfg-touched", restoreConfig),
+        persistentFault(
             "pound-cfg-edited",
             target -> target.pound().configure(MishapFarms.poundFarm(fewer)),
             restoreConfig),
-        persistent("pound-backend-removed", target -> restartPound(target, fewer), restoreConfig),
+        persistentFault(
+            "pound-backend-removed", target -> restartPound(target, fewer), restoreConfig),
         new Mishap(
             "pound-backends-reordered",
             false,
@@ -154,7 +157,8 @@ final class MishapCatalog {
    * does not read it, like a killed daemon. Pound then sends no session events until it is
    * restarted.
    */
-  private static void connectToPound(Mishap.Target target, boolean abandonDump) throws IOException {
+  private static void disruptPoundSessionEvents(Mishap.Target target, boolean abandonDump)
+      throws IOException {
     if (target.pound().worker().isEmpty()) {
       return;
     }
@@ -170,39 +174,39 @@ final class MishapCatalog {
   private static List<Mishap> daemonMishaps() {
     Mishap.Action start = target -> target.daemon().start();
     return List.of(
-        persistent("daemon-killed", target -> target.daemon().kill(), start),
-        persistent("daemon-stopped", target -> target.daemon().stop(), start),
-        persistent(
+        persistentFault("daemon-killed", target -> target.daemon().kill(), start),
+        persistentFault("daemon-stopped", target -> target.daemon().stop(), start),
+        persistentFault(
             "daemon-hung",
             target -> target.daemon().process().ifPresent(Signals::suspend),
             target -> target.daemon().process().ifPresent(Signals::resume)),
-        selfHealing(
+        selfHealingFault(
             "daemon-paused",
             target -> {
               target.daemon().process().ifPresent(Signals::suspend);
               Thread.sleep(1000);
               target.daemon().process().ifPresent(Signals::resume);
             }),
-        selfHealing("daemon-restarted", target -> target.daemon().restart()),
-        selfHealing(
+        selfHealingFault("daemon-restarted", target -> target.daemon().restart()),
+        selfHealingFault(
             "daemon-crashed",
             target -> {
               target.daemon().kill();
               target.daemon().start();
             }),
-        selfHealing(
+        selfHealingFault(
             "daemon-restarted-empty",
             target -> {
               target.daemon().stop();
               target.balancer().dataDisk().erase();
               target.daemon().start();
             }),
-        recordKindDisabledMishap(FarmKind.NFT),
-        recordKindDisabledMishap(FarmKind.RECENT));
+        createReplicationDisabledFault(FarmKind.NFT),
+        createReplicationDisabledFault(FarmKind.RECENT));
   }
 
-  private static Mishap recordKindDisabledMishap(FarmKind kind) {
-    return persistent(
+  private static Mishap createReplicationDisabledFault(FarmKind kind) {
+    return persistentFault(
         "daemon-without-" + kind,
         target -> restartDaemon(target, kind + ".enabled = false"),
         target -> restartDaemon(target, ""));
@@ -216,44 +220,45 @@ final class MishapCatalog {
   private static List<Mishap> keepalivedMishaps() {
     Mishap.Action start = target -> target.balancer().startKeepalived();
     return List.of(
-        persistent("keepalived-stopped", target -> target.balancer().stopKeepalived(), start),
-        persistent("keepalived-killed", target -> target.balancer().killKeepalived(), start),
-        persistent(
+        persistentFault("keepalived-stopped", target -> target.balancer().stopKeepalived(), start),
+        persistentFault("keepalived-killed", target -> target.balancer().killKeepalived(), start),
+        persistentFault(
             "keepalived-hung",
             target -> target.balancer().keepalivedProcesses().forEach(Signals::suspend),
             target -> target.balancer().keepalivedProcesses().forEach(Signals::resume)),
-        selfHealing(
+        selfHealingFault(
             "keepalived-restarted",
             target -> {
               target.balancer().stopKeepalived();
               start.run(target);
             }),
-        selfHealing("keepalived-reloaded", target -> target.balancer().reloadKeepalived()));
+        selfHealingFault("keepalived-reloaded", target -> target.balancer().reloadKeepalived()));
   }
 
   private static List<Mishap> networkMishaps() {
     return List.of(
-        packetDropMishap("port-blocked-in", target -> "INPUT -p tcp --dport " + Host.PORT),
-        packetDropMishap("port-blocked-out", target -> "OUTPUT -p tcp --dport " + Host.PORT),
-        packetDropMishap("vrrp-blocked", target -> "INPUT -p 112"),
-        packetDropMishap("link-cut-one-way", target -> "INPUT -s " + target.peer().address()),
-        persistent(
+        createPacketDropFault("port-blocked-in", target -> "INPUT -p tcp --dport " + Host.PORT),
+        createPacketDropFault("port-blocked-out", target -> "OUTPUT -p tcp --dport " + Host.PORT),
+        createPacketDropFault("vrrp-blocked", target -> "INPUT -p 112"),
+        createPacketDropFault("link-cut-one-way", target -> "INPUT -s " + target.peer().address()),
+        persistentFault(
             "link-cut",
             target -> {
               addDropRule(target, "INPUT -s " + target.peer().address());
               addDropRule(target, "OUTPUT -d " + target.peer().address());
             },
-            MishapCatalog::openFirewall),
-        persistent(
+            MishapCatalog::removeDropRules),
+        persistentFault(
             "link-down",
-            target -> target.balancer().setLink(false),
-            target -> target.balancer().setLink(true)),
-        selfHealing("link-flapping", target -> target.balancer().flapLink(Duration.ofMillis(700))));
+            target -> target.balancer().setLinkUp(false),
+            target -> target.balancer().setLinkUp(true)),
+        selfHealingFault(
+            "link-flapping", target -> target.balancer().flapLink(Duration.ofMillis(700))));
   }
 
-  private static Mishap packetDropMishap(String name, Function<Mishap.Target, String> match) {
-    return persistent(
-        name, target -> addDropRule(target, match.apply(target)), MishapCatalog::openFirewall);
+  private static Mishap createPacketDropFault(String name, Function<Mishap.Target, String> match) {
+    return persistentFault(
+        name, target -> addDropRule(target, match.apply(target)), MishapCatalog::removeDropRules);
   }
 
   private static void addDropRule(Mishap.Target target, String match)
@@ -261,29 +266,30 @@ final class MishapCatalog {
     target.runShell("iptables-legacy -w -A " + match + " -j DROP");
   }
 
-  private static void openFirewall(Mishap.Target target) throws IOException, InterruptedException {
+  private static void removeDropRules(Mishap.Target target)
+      throws IOException, InterruptedException {
     target.runShell("iptables-legacy -w -F");
   }
 
   private static List<Mishap> hostMishaps() {
     return List.of(
-        persistent(
+        persistentFault(
             "track-directory-full",
             target -> target.balancer().runDirectory().fill(),
-            target -> target.balancer().runDirectory().free()),
-        selfHealing(
+            target -> target.balancer().runDirectory().restoreFreeSpace()),
+        selfHealingFault(
             "track-file-deleted",
             target ->
                 Files.deleteIfExists(target.balancer().runDirectory().path().resolve("ready"))),
-        persistent(
+        persistentFault(
             "data-disk-full",
             target -> target.balancer().dataDisk().fill(),
-            target -> target.balancer().dataDisk().free()),
-        persistent(
+            target -> target.balancer().dataDisk().restoreFreeSpace()),
+        persistentFault(
             "power-off",
             target -> target.balancer().powerOff(),
             target -> target.balancer().boot()),
-        selfHealing(
+        selfHealingFault(
             "reboot",
             target -> {
               target.balancer().powerOff();
@@ -293,7 +299,7 @@ final class MishapCatalog {
 
   private static List<Mishap> operationalMishaps() {
     return List.of(
-        selfHealing(
+        selfHealingFault(
             "session-burst",
             target -> {
               BulkSessionGenerator.Result burst =
@@ -301,13 +307,13 @@ final class MishapCatalog {
                       target.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
               target.notes().accept("burst of " + burst.created() + " sessions");
             }),
-        persistent(
+        persistentFault(
             "maintenance-left-on",
             target -> target.runCommand("maintenance", "on"),
             MishapCatalog::endMaintenance),
-        selfHealing("switch-master", target -> target.runCommand("switch", "master")),
-        selfHealing("switch-backup", target -> target.runCommand("switch", "backup")),
-        selfHealing("config-reloaded", target -> target.runCommand("reload", "")));
+        selfHealingFault("switch-master", target -> target.runCommand("switch", "master")),
+        selfHealingFault("switch-backup", target -> target.runCommand("switch", "backup")),
+        selfHealingFault("config-reloaded", target -> target.runCommand("reload", "")));
   }
 
   /**

@@ -55,7 +55,7 @@ final class MishapCheck {
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
     for (Scenario.Step step : scenario.steps()) {
-      step.mishap().apply().run(target(step, testbed, roles, round));
+      step.mishap().apply().run(resolveFaultTarget(step, testbed, roles, round));
     }
     Thread.sleep(DETECTION_TIME.toMillis());
     if (ciMode) {
@@ -69,7 +69,7 @@ final class MishapCheck {
     }
     for (int i = scenario.steps().size() - 1; i >= 0; i--) {
       Scenario.Step step = scenario.steps().get(i);
-      step.mishap().undo().run(target(step, testbed, roles, round));
+      step.mishap().undo().run(resolveFaultTarget(step, testbed, roles, round));
     }
     checkRecovery(testbed, round);
     List<MishapClientTraffic.BackendChange> moved =
@@ -77,7 +77,8 @@ final class MishapCheck {
             move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
     movedClients += moved.size();
     round.addNote(
-        "established clients moved in the whole round: " + MishapClientTraffic.describe(moved));
+        "established clients moved in the whole round: "
+            + MishapClientTraffic.formatBackendChangeCounts(moved));
   }
 
   /**
@@ -100,7 +101,7 @@ final class MishapCheck {
     }
   }
 
-  private static Mishap.Target target(
+  private static Mishap.Target resolveFaultTarget(
       Scenario.Step step, MishapTestbed testbed, List<Balancer> roles, Round round) {
     return new Mishap.Target(
         testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::addNote);
@@ -158,7 +159,7 @@ final class MishapCheck {
   private void checkFailover(MishapTestbed testbed, Round round, Balancer leader)
       throws IOException, InterruptedException {
     MishapClientTraffic traffic = testbed.traffic();
-    traffic.interruptions().reset();
+    traffic.interruptionTracker().reset();
     long killedAt = System.nanoTime();
     leader.powerOff();
     // Keep measuring the service interruption until a new leader holds the VIP and serves all
@@ -171,7 +172,7 @@ final class MishapCheck {
                 testbed.statuses().stream().anyMatch(Status::isServing)
                     && traffic.sendRequestFromEachClient().isEmpty());
     Optional<String> failure = tookOver ? Optional.empty() : traffic.sendRequestFromEachClient();
-    Duration interruption = traffic.interruptions().longestInterruption();
+    Duration interruption = traffic.interruptionTracker().longestInterruption();
     long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
@@ -195,7 +196,7 @@ final class MishapCheck {
     if (!moved.isEmpty()) {
       round.fail(
           "Killing the leader moved established clients: "
-              + MishapClientTraffic.describe(moved)
+              + MishapClientTraffic.formatBackendChangeCounts(moved)
               + ".");
     }
     round.recordStatuses("after the failover", testbed.statuses());

@@ -118,7 +118,7 @@ final class MishapClientTraffic implements AutoCloseable {
       List<Client> clients = regularClients.stream().filter(each -> each.kind == kind).toList();
       Deque<Client> turns = new ArrayDeque<>();
       ScheduledFuture<?> unused =
-          scheduleInClientNamespace(
+          schedulePeriodicallyInClientNamespace(
               PROBE_MILLIS,
               () -> {
                 if (turns.isEmpty()) {
@@ -142,9 +142,10 @@ final class MishapClientTraffic implements AutoCloseable {
     return copy;
   }
 
-  private ScheduledFuture<?> scheduleInClientNamespace(long millis, Runnable task)
+  private ScheduledFuture<?> schedulePeriodicallyInClientNamespace(long millis, Runnable task)
       throws IOException, InterruptedException {
-    return host.call(() -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
+    return host.callInNamespace(
+        () -> timer.scheduleWithFixedDelay(task, 0, millis, TimeUnit.MILLISECONDS));
   }
 
   /**
@@ -157,7 +158,7 @@ final class MishapClientTraffic implements AutoCloseable {
       int rate = limited ? Math.min(perSecond, NEW_RECENT_CLIENTS_PER_SECOND) : perSecond;
       AtomicInteger count = new AtomicInteger();
       arrivals.add(
-          scheduleInClientNamespace(
+          schedulePeriodicallyInClientNamespace(
               1000 / rate,
               () -> {
                 if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
@@ -205,8 +206,8 @@ final class MishapClientTraffic implements AutoCloseable {
     List<Client> clients = new ArrayList<>(regularClients);
     newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
     Queue<Client> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
-    Callable<Optional<String>> worker = () -> requestPending(pending);
-    return host.call(
+    Callable<Optional<String>> worker = () -> sendRequestsForQueuedClients(pending);
+    return host.callInNamespace(
         () -> {
           for (Future<Optional<String>> result :
               requests.invokeAll(Collections.nCopies(PARALLEL_REQUESTS, worker))) {
@@ -218,7 +219,7 @@ final class MishapClientTraffic implements AutoCloseable {
         });
   }
 
-  private Optional<String> requestPending(Queue<Client> pending) {
+  private Optional<String> sendRequestsForQueuedClients(Queue<Client> pending) {
     for (Client client = pending.poll(); client != null; client = pending.poll()) {
       Optional<String> failure = request(client).isPresent() ? request(client) : Optional.empty();
       if (failure.isPresent()) {
@@ -250,7 +251,7 @@ final class MishapClientTraffic implements AutoCloseable {
       socket
           .getOutputStream()
           .write(HttpMessages.buildRequest(MishapFarms.TRACKED_PATH, client.address, false));
-      recordResponse(client, HttpMessages.readBody(HttpMessages.reader(socket)));
+      recordResponse(client, HttpMessages.readBody(HttpMessages.createReader(socket)));
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(client.kind + ": " + e.getMessage());
@@ -272,7 +273,7 @@ final class MishapClientTraffic implements AutoCloseable {
     }
   }
 
-  ServiceInterruptionTracker interruptions() {
+  ServiceInterruptionTracker interruptionTracker() {
     return interruptions;
   }
 
@@ -289,7 +290,7 @@ final class MishapClientTraffic implements AutoCloseable {
    * Formats the number of backend changes, in total and by record kind, such as {@code 17 {http=12,
    * nft=5}}.
    */
-  static String describe(List<BackendChange> moves) {
+  static String formatBackendChangeCounts(List<BackendChange> moves) {
     Map<FarmKind, Long> byKind =
         moves.stream()
             .collect(

@@ -71,7 +71,7 @@ public final class MishapDrill {
     Path home = options.distribution();
     MishapTestbed.Setup setup =
         new MishapTestbed.Setup(
-            home == null ? Distribution.currentBuild() : Distribution.in(home),
+            home == null ? Distribution.currentBuild() : Distribution.fromDirectory(home),
             options.gate(),
             realPound,
             options.writeCost(),
@@ -136,7 +136,7 @@ public final class MishapDrill {
   }
 
   private static Plan planHandoverRounds(Options options) {
-    List<HandoverMethod> handovers = options.handovers();
+    List<HandoverMethod> handovers = options.selectedHandoverMethods();
     Random random = new Random(options.seed());
     return rounds -> {
       List<String> summaries = new ArrayList<>();

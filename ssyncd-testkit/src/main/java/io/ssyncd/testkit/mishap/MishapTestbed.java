@@ -70,7 +70,7 @@ final class MishapTestbed implements AutoCloseable {
         network
             .namespaces()
             .get(BALANCERS + 1)
-            .call(
+            .callInNamespace(
                 () ->
                     new HttpResponder(
                         MishapFarms.BACKEND_PORT,
@@ -159,7 +159,7 @@ final class MishapTestbed implements AutoCloseable {
     return List.copyOf(balancers);
   }
 
-  VipMonitor vip() {
+  VipMonitor vipMonitor() {
     return vip;
   }
 
@@ -215,7 +215,7 @@ final class MishapTestbed implements AutoCloseable {
       Void unused =
           balancer
               .namespace()
-              .call(
+              .callInNamespace(
                   () -> {
                     deleteRecentEntries(addresses);
                     return null;

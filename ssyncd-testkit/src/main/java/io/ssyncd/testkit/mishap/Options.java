@@ -132,13 +132,13 @@ record Options(
   List<Scenario> scenarios() {
     Random random = new Random(seed);
     return only.isEmpty()
-        ? Scenario.random(random, rounds)
+        ? Scenario.generateRandomScenarios(random, rounds)
         : IntStream.range(0, rounds)
             .mapToObj(i -> Scenario.parse(only.get(i % only.size()), random))
             .toList();
   }
 
-  List<HandoverMethod> handovers() {
+  List<HandoverMethod> selectedHandoverMethods() {
     return only.isEmpty()
         ? List.of(HandoverMethod.values())
         : only.stream().map(word -> parseEnum(HandoverMethod.class, word)).toList();

@@ -19,7 +19,7 @@ final class RealProxy implements Proxy {
   RealProxy(NetworkNamespace namespace, Path directory, Farm farm)
       throws IOException, InterruptedException {
     this.namespace = namespace;
-    this.pound = namespace.call(() -> RealPound.start(directory, farm));
+    this.pound = namespace.callInNamespace(() -> RealPound.start(directory, farm));
   }
 
   @Override
@@ -31,7 +31,7 @@ final class RealProxy implements Proxy {
   public void restart() throws IOException, InterruptedException {
     close();
     Void unused =
-        namespace.call(
+        namespace.callInNamespace(
             () -> {
               pound.restartWithCurrentConfig();
               return null;

@@ -76,7 +76,7 @@ final class Round {
         Wait.formatSeconds(Wait.elapsedSince(startNanos)),
         String.join("; ", notes));
     if (failed()) {
-      evidence.add("VIP: " + testbed.vip().describeSince(startNanos));
+      evidence.add("VIP: " + testbed.vipMonitor().describeSince(startNanos));
       evidence.add("Logs: " + testbed.directory());
       evidence.add(hint);
       System.out.print(String.join("\n", evidence).indent(4));

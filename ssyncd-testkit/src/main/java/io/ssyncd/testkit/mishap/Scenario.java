@@ -32,7 +32,7 @@ record Scenario(List<Step> steps) {
    * Generates random scenarios of one or two faults. Every kind of fault is used once as the first
    * step before any kind is reused as a first step.
    */
-  static List<Scenario> random(Random random, int rounds) {
+  static List<Scenario> generateRandomScenarios(Random random, int rounds) {
     List<Scenario> scenarios = new ArrayList<>();
     List<Mishap> deck = new ArrayList<>();
     while (scenarios.size() < rounds) {
@@ -80,7 +80,7 @@ record Scenario(List<Step> steps) {
   }
 
   boolean hasPersistentFault() {
-    return steps.stream().anyMatch(step -> step.mishap().lasting());
+    return steps.stream().anyMatch(step -> step.mishap().lastsUntilUndone());
   }
 
   @Override

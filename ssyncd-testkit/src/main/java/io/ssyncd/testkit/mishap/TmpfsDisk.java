@@ -52,7 +52,7 @@ final class TmpfsDisk implements AutoCloseable {
    * Makes free space available again after {@link #fill}, by restoring the original size and
    * deleting the filler file.
    */
-  void free() throws IOException {
+  void restoreFreeSpace() throws IOException {
     resize(bytes).assertSuccess();
     Files.deleteIfExists(fillerFile());
   }

@@ -22,13 +22,13 @@ final class VipMonitor implements AutoCloseable {
               .redirectErrorStream(true)
               .start();
       monitors.add(monitor);
-      Thread reader = new Thread(() -> read(balancer, monitor), "vip-" + balancer);
+      Thread reader = new Thread(() -> recordVipChanges(balancer, monitor), "vip-" + balancer);
       reader.setDaemon(true);
       reader.start();
     }
   }
 
-  private void read(Balancer balancer, Process monitor) {
+  private void recordVipChanges(Balancer balancer, Process monitor) {
     monitor
         .inputReader(StandardCharsets.US_ASCII)
         .lines()
@@ -41,7 +41,7 @@ final class VipMonitor implements AutoCloseable {
   /**
    * Returns the balancers that gained the VIP after the given {@link System#nanoTime}, in order.
    */
-  List<Balancer> holdersSince(long nanos) {
+  List<Balancer> newVipHoldersSince(long nanos) {
     return changes.stream()
         .filter(change -> change.gained() && change.nanos() - nanos > 0)
         .map(Change::balancer)

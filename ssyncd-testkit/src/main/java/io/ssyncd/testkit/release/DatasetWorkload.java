@@ -28,7 +28,7 @@ final class DatasetWorkload implements Workload {
    * Returns the expected {@link TreeListing} of each dataset snapshot, by snapshot name, oldest
    * first.
    */
-  Map<String, SortedMap<String, String>> generations() {
+  Map<String, SortedMap<String, String>> expectedTreesBySnapshot() {
     return Collections.unmodifiableMap(generations);
   }
 
@@ -70,7 +70,7 @@ final class DatasetWorkload implements Workload {
           .containsExactlyElementsOf(generations.keySet());
       // Only the newest dataset snapshot must exist, because a member that was down skips the
       // snapshots that it missed.
-      assertThat(testbed.generationsOnDisk(member, generations.keySet()))
+      assertThat(testbed.listSnapshotTreesOnDisk(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));

@@ -41,18 +41,18 @@ final class EmbeddingPrograms {
    * @param withPlugIn whether the old release supports plug-ins
    * @throws AssertionError with the output of the compiler or program that failed
    */
-  static void run(Path directory, Distribution old, Distribution next, boolean withPlugIn)
-      throws IOException {
+  static void checkCompatibility(
+      Path directory, Distribution old, Distribution next, boolean withPlugIn) throws IOException {
     EmbeddingPrograms programs =
         new EmbeddingPrograms(
             Files.createDirectories(directory.resolve("embedding")),
             withPlugIn ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
-    programs.run(programs.compile(old, "old"), next);
-    programs.run(programs.compile(next, "new"), next);
+    programs.runCompiledPrograms(programs.compileProgramsAgainst(old, "old"), next);
+    programs.runCompiledPrograms(programs.compileProgramsAgainst(next, "new"), next);
     System.out.println("upgrade-drill: programs written for the old release run with the new one");
   }
 
-  private Path compile(Distribution release, String name) throws IOException {
+  private Path compileProgramsAgainst(Distribution release, String name) throws IOException {
     Path classes = Files.createDirectory(directory.resolve(name));
     String javac = Path.of(System.getProperty("java.home"), "bin", "javac").toString();
     List<String> command = new ArrayList<>(List.of(javac, "-J-XX:TieredStopAtLevel=1"));
@@ -68,7 +68,7 @@ final class EmbeddingPrograms {
     return classes;
   }
 
-  private void run(Path classes, Distribution release) throws IOException {
+  private void runCompiledPrograms(Path classes, Distribution release) throws IOException {
     String script =
         ". '%s/lib/java.sh' && exec \"$java\" $java_flags -XX:TieredStopAtLevel=1 -cp '%s:%s' \"$@\""
             .formatted(release.home(), classes, classPath(release));

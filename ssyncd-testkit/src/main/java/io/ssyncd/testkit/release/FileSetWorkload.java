@@ -27,7 +27,7 @@ final class FileSetWorkload implements Workload {
    * Returns the expected {@link TreeListing} of each published version of the file set, by version
    * number.
    */
-  SortedMap<Long, SortedMap<String, String>> versions() {
+  SortedMap<Long, SortedMap<String, String>> expectedTreesByVersion() {
     return Collections.unmodifiableSortedMap(versions);
   }
 

@@ -49,12 +49,12 @@ final class NftStore implements RecordStore {
   @Override
   public Set<String> add(DaemonMember member, int round) {
     return Set.of(
-        add(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
-        add(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
-        add(member, IPV6_MAP, "2001:db8::" + round + " . 443", 0x400 + round));
+        addMapElement(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
+        addMapElement(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
+        addMapElement(member, IPV6_MAP, "2001:db8::" + round + " . 443", 0x400 + round));
   }
 
-  private static String add(DaemonMember member, String map, String key, int mark) {
+  private static String addMapElement(DaemonMember member, String map, String key, int mark) {
     String data = "0x%x".formatted(mark);
     runNft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
     return formatElement(map, key, data);
@@ -90,7 +90,7 @@ final class NftStore implements RecordStore {
 
   private static String runNft(Host host, String commands) {
     return ExternalCommand.run(
-            host.command(ExternalCommand.find("nft").orElseThrow().toString(), commands))
+            host.buildCommandLine(ExternalCommand.find("nft").orElseThrow().toString(), commands))
         .assertSuccess()
         .out();
   }

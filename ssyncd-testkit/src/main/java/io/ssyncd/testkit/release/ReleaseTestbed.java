@@ -59,7 +59,9 @@ public final class ReleaseTestbed implements AutoCloseable {
   static ReleaseTestbed create(Path directory, Set<Feature> features)
       throws IOException, InterruptedException {
     return create(
-        directory, features, member -> DataHost.btrfs(disk(directory, member), 128 << 20));
+        directory,
+        features,
+        member -> DataHost.createWithBtrfs(diskDirectory(directory, member), 128 << 20));
   }
 
   /**
@@ -79,11 +81,13 @@ public final class ReleaseTestbed implements AutoCloseable {
     return create(
         directory,
         Set.of(Feature.values()),
-        member -> DataHost.btrfsFrom(disk(directory, member), saved.resolve(member + ".btrfs")),
+        member ->
+            DataHost.createFromBtrfsImage(
+                diskDirectory(directory, member), saved.resolve(member + ".btrfs")),
         settings);
   }
 
-  private static Path disk(Path directory, String member) {
+  private static Path diskDirectory(Path directory, String member) {
     return directory.resolve(member + ".disk");
   }
 
@@ -92,7 +96,7 @@ public final class ReleaseTestbed implements AutoCloseable {
       throws IOException, InterruptedException {
     ReleaseTestbed testbed = new ReleaseTestbed(directory);
     try {
-      ClusterSpec spec = testbed.setUp(features, newDisk);
+      ClusterSpec spec = testbed.setUpHostsAndBuildSpec(features, newDisk);
       List.of(settings).forEach(spec::addConfigLine);
       testbed.cluster = spec.build();
       return testbed;
@@ -102,10 +106,11 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
   }
 
-  private ClusterSpec setUp(Set<Feature> features, Function<String, DataHost> newDisk)
+  private ClusterSpec setUpHostsAndBuildSpec(
+      Set<Feature> features, Function<String, DataHost> newDisk)
       throws IOException, InterruptedException {
     ClusterSpec spec =
-        ClusterSpec.in(directory)
+        ClusterSpec.inDirectory(directory)
             .members(MEMBERS.toArray(String[]::new))
             // Use a long election timeout to prevent spurious elections on a busy machine. The
             // tests transfer leadership explicitly, so they need no fast failover.
@@ -114,16 +119,16 @@ public final class ReleaseTestbed implements AutoCloseable {
             // Pound and kernel before it starts to replicate local changes.
             .addConfigLine("promotion.deadline = 60 s")
             .addConfigLine("cluster.durability = fsync")
-            .farm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
+            .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
     // File sets and datasets need TLS. Other tests leave TLS off, so that the plain-text transport
     // is covered too.
     if (features.contains(Feature.FILE_SET) || features.contains(Feature.DATASET)) {
-      spec.tls();
+      spec.enableTls();
     }
     List<Host> hosts =
         features.contains(Feature.RECENT) || features.contains(Feature.NFT)
-            ? setUpKernels(spec, features)
-            : Host.onLoopback(MEMBERS.size());
+            ? setUpNamespacesAndKernelTables(spec, features)
+            : Host.createLoopbackHosts(MEMBERS.size());
     if (features.contains(Feature.FILE_SET)) {
       setUpFileSet(spec);
     }
@@ -131,7 +136,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         features.contains(Feature.DATASET) ? setUpDisks(spec, hosts, newDisk) : hosts);
   }
 
-  private List<Host> setUpKernels(ClusterSpec spec, Set<Feature> features)
+  private List<Host> setUpNamespacesAndKernelTables(ClusterSpec spec, Set<Feature> features)
       throws IOException, InterruptedException {
     BalancerNetwork balancers = BalancerNetwork.of(MEMBERS.size());
     network = balancers;
@@ -186,7 +191,8 @@ public final class ReleaseTestbed implements AutoCloseable {
                   disk.mountPoint().resolve("copies")));
       Host host = hosts.get(withDisks.size());
       withDisks.add(
-          new Host(host.address(), host.command(disk.commandPrefix().toArray(String[]::new))));
+          new Host(
+              host.address(), host.buildCommandLine(disk.commandPrefix().toArray(String[]::new))));
     }
     return withDisks;
   }
@@ -199,7 +205,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     for (DaemonMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
-      disk(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
+      dataHostOf(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
     }
   }
 
@@ -211,7 +217,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns one accessor for each kind of record that this testbed replicates: Pound sessions, and
    * optionally xt_recent entries and nftables map elements.
    */
-  public List<RecordStore> stores() {
+  public List<RecordStore> recordStores() {
     return List.copyOf(stores);
   }
 
@@ -259,11 +265,11 @@ public final class ReleaseTestbed implements AutoCloseable {
    * dataset. Only the leader has that copy.
    */
   public Path datasetDirectory(DaemonMember member) {
-    return disk(member).pathFromOutside(disk(member).mountPoint().resolve(DATASET));
+    return dataHostOf(member).pathFromOutside(dataHostOf(member).mountPoint().resolve(DATASET));
   }
 
   void createDataset(DaemonMember member) {
-    DataHost disk = disk(member);
+    DataHost disk = dataHostOf(member);
     disk.run("btrfs", "subvolume", "create", disk.mountPoint().resolve(DATASET).toString())
         .assertSuccess();
   }
@@ -302,9 +308,10 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns the {@link TreeListing} of each named dataset snapshot that exists on the member's
    * disk.
    */
-  public SortedMap<String, SortedMap<String, String>> generationsOnDisk(
+  public SortedMap<String, SortedMap<String, String>> listSnapshotTreesOnDisk(
       DaemonMember member, Set<String> names) {
-    Path copies = disk(member).pathFromOutside(disk(member).mountPoint().resolve("copies"));
+    Path copies =
+        dataHostOf(member).pathFromOutside(dataHostOf(member).mountPoint().resolve("copies"));
     SortedMap<String, SortedMap<String, String>> generations = new TreeMap<>();
     for (String name : names) {
       Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);
@@ -315,7 +322,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     return generations;
   }
 
-  private DataHost disk(DaemonMember member) {
+  private DataHost dataHostOf(DaemonMember member) {
     return Objects.requireNonNull(disks.get(member.name()), "the testbed has no dataset");
   }
 

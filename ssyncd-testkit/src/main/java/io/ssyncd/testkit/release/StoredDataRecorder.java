@@ -46,7 +46,7 @@ public final class StoredDataRecorder {
     cluster = testbed.cluster();
     fileSet = new FileSetWorkload(testbed);
     dataset = new DatasetWorkload(testbed);
-    testbed.stores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
+    testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
     workloads.addAll(List.of(fileSet, dataset));
   }
 
@@ -67,7 +67,9 @@ public final class StoredDataRecorder {
     Path directory = Files.createTempDirectory("baseline");
     Path stored = Files.createDirectory(directory.resolve("stored"));
     try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, Set.of(Feature.values()))) {
-      JsonNode expected = new StoredDataRecorder(testbed).run(stored.resolve("saved.table"));
+      JsonNode expected =
+          new StoredDataRecorder(testbed)
+              .runWorkloadsAndCollectExpectedState(stored.resolve("saved.table"));
       testbed.saveTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
@@ -77,13 +79,13 @@ public final class StoredDataRecorder {
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
 
-  private JsonNode run(Path savedTable) {
+  private JsonNode runWorkloadsAndCollectExpectedState(Path savedTable) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     runWorkloadsWithLeader("lb1");
     DaemonMember leader = runWorkloadsWithLeader("lb2");
 
-    addEntryToPurge(leader);
+    addRecentEntryForLaterPurge(leader);
     expected.set("savedRecords", records(leader));
     leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
@@ -95,9 +97,9 @@ public final class StoredDataRecorder {
 
     expected.set("records", records(leader));
     expected.set("fileVersions", TestbedRequests.fileVersions(leader));
-    expected.set("fileTrees", JSON.valueToTree(fileSet.versions()));
+    expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
     expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
-    expected.set("datasetTrees", JSON.valueToTree(dataset.generations()));
+    expected.set("datasetTrees", JSON.valueToTree(dataset.expectedTreesBySnapshot()));
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
     TestbedRequests.sendExpectingSuccess(leader, request("digest"));
@@ -120,8 +122,8 @@ public final class StoredDataRecorder {
     return leader;
   }
 
-  private void addEntryToPurge(DaemonMember leader) {
-    for (RecordStore store : testbed.stores()) {
+  private void addRecentEntryForLaterPurge(DaemonMember leader) {
+    for (RecordStore store : testbed.recordStores()) {
       if (store instanceof RecentStore recent) {
         String line = recent.addHits(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
         cluster.awaitThat(
@@ -140,7 +142,7 @@ public final class StoredDataRecorder {
    */
   private ArrayNode records(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
-    for (RecordStore store : testbed.stores()) {
+    for (RecordStore store : testbed.recordStores()) {
       for (JsonNode item : TestbedRequests.records(member, store.kind())) {
         records.add(((ObjectNode) item).remove(List.of("name", "text")));
       }

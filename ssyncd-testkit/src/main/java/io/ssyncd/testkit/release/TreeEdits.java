@@ -27,12 +27,12 @@ final class TreeEdits {
     try {
       Path keys = Files.createDirectories(root.resolve("keys"));
       Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));
-      write(
+      writeFileWithMode(
           root.resolve("main.cfg"), ("round " + round + "\n").getBytes(StandardCharsets.UTF_8), 0);
-      write(root.resolve("empty"), new byte[0], round);
+      writeFileWithMode(root.resolve("empty"), new byte[0], round);
       byte[] binary = new byte[48];
       new Random(round).nextBytes(binary);
-      write(keys.resolve(round + ".key"), binary, round);
+      writeFileWithMode(keys.resolve(round + ".key"), binary, round);
       if (NetworkNamespace.isPermitted()) {
         // Only root can change a file's owner. On Debian, UID 1 is the user daemon and GID 2 is the
         // group bin.
@@ -47,7 +47,8 @@ final class TreeEdits {
     }
   }
 
-  private static void write(Path file, byte[] content, int modeIndex) throws IOException {
+  private static void writeFileWithMode(Path file, byte[] content, int modeIndex)
+      throws IOException {
     Files.write(file, content);
     Files.setPosixFilePermissions(
         file, PosixFilePermissions.fromString(MODES.get(modeIndex % MODES.size())));

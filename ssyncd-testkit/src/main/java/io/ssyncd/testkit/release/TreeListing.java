@@ -23,27 +23,27 @@ public final class TreeListing {
   public static SortedMap<String, String> of(Path root) {
     SortedMap<String, String> listing = new TreeMap<>();
     try {
-      list(root, root, listing);
+      addEntriesRecursively(root, root, listing);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     return listing;
   }
 
-  private static void list(Path root, Path directory, SortedMap<String, String> listing)
-      throws IOException {
+  private static void addEntriesRecursively(
+      Path root, Path directory, SortedMap<String, String> listing) throws IOException {
     try (DirectoryStream<Path> entries =
         Files.newDirectoryStream(directory, entry -> !entry.endsWith(".ssyncd"))) {
       for (Path entry : entries) {
-        listing.put(root.relativize(entry).toString(), describe(entry));
+        listing.put(root.relativize(entry).toString(), describeFile(entry));
         if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)) {
-          list(root, entry, listing);
+          addEntriesRecursively(root, entry, listing);
         }
       }
     }
   }
 
-  private static String describe(Path entry) throws IOException {
+  private static String describeFile(Path entry) throws IOException {
     PosixFileAttributes attributes =
         Files.readAttributes(entry, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
     if (attributes.isSymbolicLink()) {

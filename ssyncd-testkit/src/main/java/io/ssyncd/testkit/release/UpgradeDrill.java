@@ -65,7 +65,7 @@ public final class UpgradeDrill implements AutoCloseable {
     this.testbed = testbed;
     cluster = testbed.cluster();
     clients = new SteadyClientTraffic(cluster, ReleaseTestbed.FARM, CLIENTS_PER_SECOND);
-    testbed.stores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
+    testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
     if (features.contains(Feature.DATASET)) {
       workloads.add(new DatasetWorkload(testbed));
     }
@@ -82,15 +82,15 @@ public final class UpgradeDrill implements AutoCloseable {
       System.err.println("usage: upgrade-drill OLD_DISTRIBUTION NEW_DISTRIBUTION");
       System.exit(64);
     }
-    Distribution old = Distribution.in(Path.of(args[0]));
-    Distribution next = Distribution.in(Path.of(args[1]));
+    Distribution old = Distribution.fromDirectory(Path.of(args[0]));
+    Distribution next = Distribution.fromDirectory(Path.of(args[1]));
     // Make the old release the default distribution, which the test kit runs to issue the cluster's
     // TLS certificates.
     System.setProperty(Distribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
       boolean fromFirstRelease = isFirstRelease(old, directory);
-      EmbeddingPrograms.run(directory, old, next, !fromFirstRelease);
+      EmbeddingPrograms.checkCompatibility(directory, old, next, !fromFirstRelease);
       Set<Feature> features = usableFeatures(fromFirstRelease);
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {

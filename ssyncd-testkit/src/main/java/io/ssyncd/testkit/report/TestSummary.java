@@ -43,17 +43,17 @@ public final class TestSummary {
   /** Returns the summary of the reports of all modules directly below {@code checkout}. */
   static String summarizeReports(Path checkout) throws IOException {
     TestSummary summary = new TestSummary();
-    for (Path module : list(checkout)) {
-      for (Path report : list(module.resolve("target/surefire-reports"))) {
+    for (Path module : listSortedEntries(checkout)) {
+      for (Path report : listSortedEntries(module.resolve("target/surefire-reports"))) {
         if (report.getFileName().toString().matches("TEST-.*\\.xml")) {
-          summary.read(module.getFileName().toString(), report);
+          summary.readReport(module.getFileName().toString(), report);
         }
       }
     }
-    return summary.text();
+    return summary.formatSummary();
   }
 
-  private static List<Path> list(Path directory) throws IOException {
+  private static List<Path> listSortedEntries(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
       return List.of();
     }
@@ -62,7 +62,7 @@ public final class TestSummary {
     }
   }
 
-  private void read(String module, Path report) throws IOException {
+  private void readReport(String module, Path report) throws IOException {
     XMLInputFactory factory = XMLInputFactory.newDefaultFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     try (InputStream in = Files.newInputStream(report)) {
@@ -85,18 +85,18 @@ public final class TestSummary {
       }
       switch (xml.getLocalName()) {
         case "testsuite" -> {
-          suite = attribute(xml, "name");
-          suiteSeconds = seconds(xml);
+          suite = attributeOrEmpty(xml, "name");
+          suiteSeconds = parseTimeSeconds(xml);
         }
         case "testcase" -> {
           tests++;
-          testSeconds += seconds(xml);
-          test = attribute(xml, "classname") + "#" + attribute(xml, "name");
+          testSeconds += parseTimeSeconds(xml);
+          test = attributeOrEmpty(xml, "classname") + "#" + attributeOrEmpty(xml, "name");
         }
         case "skipped" -> skipped++;
-        case "failure", "error" -> failed.add(test + ": " + cause(xml));
+        case "failure", "error" -> failed.add(test + ": " + describeFailureCause(xml));
         case "flakyFailure", "flakyError" -> {
-          flaky.add(test + ": " + cause(xml));
+          flaky.add(test + ": " + describeFailureCause(xml));
           retried = true;
         }
         case "rerunFailure", "rerunError" -> retried = true;
@@ -109,25 +109,25 @@ public final class TestSummary {
     classes.add(new ClassTime(module, suite, seconds));
   }
 
-  private static String attribute(XMLStreamReader xml, String name) {
+  private static String attributeOrEmpty(XMLStreamReader xml, String name) {
     return Objects.requireNonNullElse(xml.getAttributeValue(null, name), "");
   }
 
-  private static double seconds(XMLStreamReader xml) {
-    String time = attribute(xml, "time");
+  private static double parseTimeSeconds(XMLStreamReader xml) {
+    String time = attributeOrEmpty(xml, "time");
     return time.isEmpty() ? 0 : Double.parseDouble(time);
   }
 
-  private static String cause(XMLStreamReader xml) {
-    String message = attribute(xml, "message");
-    return firstLine(message.isBlank() ? attribute(xml, "type") : message);
+  private static String describeFailureCause(XMLStreamReader xml) {
+    String message = attributeOrEmpty(xml, "message");
+    return firstLine(message.isBlank() ? attributeOrEmpty(xml, "type") : message);
   }
 
   private static String firstLine(String text) {
     return text.strip().lines().findFirst().orElse("");
   }
 
-  private String text() {
+  private String formatSummary() {
     if (classes.isEmpty() && unreadable.isEmpty()) {
       return "\nNo tests ran.\n";
     }

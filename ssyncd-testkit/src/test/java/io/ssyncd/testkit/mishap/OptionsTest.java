@@ -14,7 +14,7 @@ class OptionsTest {
   }
 
   @Test
-  void theSeedDeterminesTheRounds() {
+  void randomSeedDeterminesTheFaultScenarios() {
     assertThat(rounds(7)).isEqualTo(rounds(7)).isNotEqualTo(rounds(8));
   }
 
@@ -31,7 +31,7 @@ class OptionsTest {
   }
 
   @Test
-  void thePrintedFormOfARoundReplaysIt() {
+  void printedScenariosParseBackToTheSameScenarios() {
     String printed = rounds(7).stream().map(Scenario::toString).collect(Collectors.joining(","));
 
     assertThat(Options.parse("--only", printed).scenarios()).isEqualTo(rounds(7));

@@ -54,7 +54,7 @@ class ReleasedLogTest {
 
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#all")
-  void snapshotAndLogOfEachMemberYieldTheStateThatTheReleaseReported(String release)
+  void replayingSnapshotAndLogOfEarlierReleaseYieldsTheRecordedState(String release)
       throws Exception {
     ReleasedDataArchive released = RELEASES.get(release);
     JsonNode expected = released.expected();
@@ -96,7 +96,7 @@ class ReleasedLogTest {
    * the digest stored in the file.
    */
   @Test
-  void savedTableOfTheFirstReleaseIsReadCompletely() throws IOException {
+  void readsAllRecordsFromSnapshotFileSavedByTheFirstRelease() throws IOException {
     List<Kind> kinds =
         savedRecords(RELEASES.get(Releases.FIRST)).stream()
             .map(record -> record.key().kind())

@@ -49,10 +49,10 @@ class BadInputTest {
     tables = Files.createDirectory(dir.resolve("xt_recent"));
     oddConfig = dir.resolve("another-copy-of-odd.cfg");
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1")
-            .farm("f1", Farms.THREE_SERVICES)
-            .farm("odd", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.THREE_SERVICES)
+            .addFarm("odd", Farms.ONE_SERVICE)
             .enableRecent()
             .addConfigLine("http.farms.odd.config = \"" + oddConfig + "\"")
             .addConfigLine("recent.proc-dir = \"" + tables + "\"")

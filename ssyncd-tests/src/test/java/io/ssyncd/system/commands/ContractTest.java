@@ -34,7 +34,11 @@ class ContractTest {
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.THREE_SERVICES).build();
+    cluster =
+        ClusterSpec.inDirectory(dir)
+            .disableStandbySync()
+            .addFarm("f1", Farms.THREE_SERVICES)
+            .build();
     leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
@@ -124,7 +128,7 @@ class ContractTest {
   }
 
   @Test
-  void writeOnFollowerReportsAllVersion1Fields() throws IOException {
+  void writeCommandJsonOnFollowerHasAllFieldsOfSchemaVersion1() throws IOException {
     DaemonMember follower = cluster.followers().get(1);
 
     JsonNode dry =

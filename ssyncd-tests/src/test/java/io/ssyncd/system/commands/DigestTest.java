@@ -30,7 +30,8 @@ class DigestTest {
   @Tag("long")
   @Test
   void comparesDigestsAtOneIndexAndReportsUnreachableMembers() throws IOException {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", 100);
       cluster.awaitSessions("f1", 100);

@@ -47,8 +47,8 @@ class HookTest {
     Path any = script("any", "echo \"$SSYNCD_EVENT\" >> " + dir + "/$SSYNCD_NODE.heard");
     Path bad = script("bad", "echo no announcement; exit 3");
     ClusterSpec spec =
-        ClusterSpec.in(dir)
-            .farm("f1", Farms.ONE_SERVICE)
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.ONE_SERVICE)
             .addConfigLine("hooks.any = \"" + any + "\"")
             .addConfigLine("hooks.ingesting = [\"" + bad + "\", up]");
     try (DaemonCluster cluster = spec.build()) {

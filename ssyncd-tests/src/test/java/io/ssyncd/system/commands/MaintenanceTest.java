@@ -25,7 +25,8 @@ class MaintenanceTest {
 
   @Test
   void leaderInMaintenanceModeStaysFollowerUntilMaintenanceEnds() {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("shop", Farms.ONE_SERVICE).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("shop", Farms.ONE_SERVICE).build()) {
       DaemonMember out = cluster.startPounds().start().awaitLeader();
       out.pound("shop").generateTraffic("client-", 20);
       cluster.awaitSessions("shop", 20);

@@ -46,8 +46,8 @@ class MemberDiffTest {
   @Test
   void diffListsDivergentRecordsWhenRunOnAnyMember() throws Exception {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
-            .farm("f1", Farms.LONG_TTL)
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.LONG_TTL)
             .addConfigLine("cluster.digest-interval = 1 s")
             .environment("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
     try (DaemonCluster cluster = spec.build()) {

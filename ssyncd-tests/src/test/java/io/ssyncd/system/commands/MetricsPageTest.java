@@ -113,13 +113,13 @@ class MetricsPageTest {
   @Test
   @Tag("long")
   void daemonExportsOnlyDocumentedMetrics() throws IOException, InterruptedException {
-    List<Host> hosts = Host.onLoopback(1);
+    List<Host> hosts = Host.createLoopbackHosts(1);
     String address = hosts.get(0).address() + ":7780";
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1")
             .onHosts(hosts)
-            .farm("f1", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.ONE_SERVICE)
             .addConfigLine("metrics.listen = \"" + address + "\"");
     try (DaemonCluster cluster = spec.build()) {
       cluster.startPounds().start().awaitLeader();

@@ -38,7 +38,9 @@ class OperationsTest {
   @Test
   void maintenanceAndMembershipRunbooksSucceedWithoutLosingSessions() {
     ClusterSpec spec =
-        ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("shop", Farms.ONE_SERVICE);
+        ClusterSpec.inDirectory(dir)
+            .members("lb1", "lb2", "lb3", "lb4")
+            .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
       spec.configuredMembersOf(name, "lb1", "lb2", "lb3");
     }

@@ -27,10 +27,10 @@ class OperatorTest {
   @BeforeAll
   static void start() {
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .disableStandbySync()
-            .farm("f1", Farms.THREE_SERVICES)
-            .farm("f2", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.THREE_SERVICES)
+            .addFarm("f2", Farms.ONE_SERVICE)
             .build();
     cluster.startPounds().start().awaitLeader();
   }

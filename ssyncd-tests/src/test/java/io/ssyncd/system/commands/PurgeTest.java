@@ -44,9 +44,9 @@ class PurgeTest {
   @Test
   void purgeRemovesTheKeyFromEveryFileOfEveryMember() throws IOException {
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("bob-", 50);

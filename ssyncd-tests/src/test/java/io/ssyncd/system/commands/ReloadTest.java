@@ -30,7 +30,9 @@ class ReloadTest {
   @Test
   void reloadAppliesReloadableSettingsAndListsThoseNeedingRestart() throws Exception {
     ClusterSpec spec =
-        ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).farm("f2", Farms.ONE_SERVICE);
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.ONE_SERVICE)
+            .addFarm("f2", Farms.ONE_SERVICE);
     try (DaemonCluster cluster = spec.build()) {
       for (DaemonMember each : cluster.members()) {
         // Farm f2 stays commented out until the reload below.

@@ -68,8 +68,9 @@ class SeenInBrowserTest {
   void statusPageShowsHealthyDegradedAndPostFailoverStates() throws IOException {
     assumeTrue(Browser.isInstalled(), "there is a chromium");
     Files.createDirectories(PICTURES);
-    List<Host> hosts = Host.onLoopback(3);
-    ClusterSpec spec = ClusterSpec.in(dir).onHosts(hosts).farm(FARM, Farms.THREE_SERVICES);
+    List<Host> hosts = Host.createLoopbackHosts(3);
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(dir).onHosts(hosts).addFarm(FARM, Farms.THREE_SERVICES);
     for (int i = 0; i < hosts.size(); i++) {
       String listen = "metrics.listen = \"" + hosts.get(i).address() + ":" + PORT + "\"";
       spec.addMemberConfigLine("lb" + (i + 1), listen);
@@ -147,7 +148,7 @@ class SeenInBrowserTest {
       balancers.start();
       DaemonMember leader = balancers.awaitServingLeader();
       DaemonMember watched = balancers.cluster().followers().get(1);
-      try (Browser browser = network.of(watched).call(() -> new Browser(dir))) {
+      try (Browser browser = network.of(watched).callInNamespace(() -> new Browser(dir))) {
         addElements(network.of(leader), 0);
         browser.open(URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
         awaitRecords(browser, 100);

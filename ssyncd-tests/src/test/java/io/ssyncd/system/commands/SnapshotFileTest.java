@@ -38,7 +38,7 @@ class SnapshotFileTest {
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build();
+    cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);

@@ -50,10 +50,10 @@ class ToolTest {
   @BeforeAll
   static void start() throws Exception {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .disableStandbySync()
-            .farm("f1", Farms.THREE_SERVICES)
-            .farm(basicAuthFarm())
+            .addFarm("f1", Farms.THREE_SERVICES)
+            .addFarm(basicAuthFarm())
             .enableRecent();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve("tables-" + name));

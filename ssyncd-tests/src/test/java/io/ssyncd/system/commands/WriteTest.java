@@ -54,7 +54,10 @@ class WriteTest {
   @Test
   void writeReportsRejectedSessionsAndWritesTheRestWithoutCrashingPound() throws Exception {
     cluster =
-        ClusterSpec.in(dir).disableStandbySync().farm("f1", "2x86400,3x86400,2x86400").build();
+        ClusterSpec.inDirectory(dir)
+            .disableStandbySync()
+            .addFarm("f1", "2x86400,3x86400,2x86400")
+            .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     List<String> refused = new ArrayList<>();
     for (int i = 0; i < 4; i++) {
@@ -144,10 +147,10 @@ class WriteTest {
   @Test
   void writeLastKnownFailsAfterRestartWithoutQuorumOrSnapshot() throws Exception {
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .disableStandbySync()
             .members("lb1", "lb2")
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", 100);

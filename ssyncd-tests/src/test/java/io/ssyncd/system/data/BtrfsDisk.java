@@ -9,7 +9,7 @@ final class BtrfsDisk extends DatasetTestDisk {
   private final Path copies;
 
   BtrfsDisk(Path dir) {
-    super(DataHost.btrfs(dir, BYTES));
+    super(DataHost.createWithBtrfs(dir, BYTES));
     copies = host.mountPoint().resolve("copies");
     host.run("mount", "-o", "remount,noatime", host.mountPoint().toString()).assertSuccess();
   }

@@ -53,7 +53,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   @Test
-  void mountAtStandbyLivePathIsReportedBeforeFailover() {
+  void foreignMountAtDatasetPathOnStandbyIsReportedBeforeFailover() {
     DaemonMember standby = data.otherBalancer(data.awaitServing());
     data.disk(standby)
         .runShell("mount --mkdir -t tmpfs none www; echo own > www/file")
@@ -108,7 +108,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
    * test.
    */
   @Test
-  void replicaOnMissingDiskIsReportedWithoutAge() {
+  void statusShowsNoReplicaAndNoAgeForMemberWhoseDiskIsMissing() {
     DaemonMember live = data.awaitServing();
     DaemonMember odd = data.otherBalancer(live);
     String mount = data.disk(odd).host.mountPoint().toString();

@@ -208,7 +208,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
 
   @Tag("soak")
   @Test
-  void memberThatMissedPrunedGenerationsStillCatchesUpIncrementally() throws IOException {
+  void memberCatchesUpIncrementallyEvenIfTheSnapshotsItMissedWerePruned() throws IOException {
     DaemonMember away = data.otherBalancer(data.awaitServing());
     data.kill(away);
     for (int i = 0; i < 5; i++) {

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 /** Tests the dataset commands and planned leadership handovers. */
 abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
-  void snapshotOfUnchangedDatasetCreatesNoGeneration() {
+  void snapshotCommandCreatesNoNewSnapshotOfUnchangedDataset() {
     DaemonMember standby = data.otherBalancer(data.awaitServing());
     Set<String> names = new HashSet<>();
     for (int i = 0; i < 3; i++) {
@@ -36,7 +36,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void ssyncdctlCreatesPullsAndShowsAGeneration() throws IOException {
+  void ssyncdctlCanCreateAndPullAndShowADatasetSnapshot() throws IOException {
     DaemonMember standby = putStandbyInMaintenance();
     data.write(nextFileName(), SMALL_FILE_BYTES);
     runCtlWithRetry(standby, "data", "snapshot", DatasetTestDisk.SET);

@@ -58,13 +58,13 @@ final class DatasetTestCluster implements AutoCloseable {
     this.dir = dir;
     Files.createDirectories(dir.resolve("written").resolve(DatasetTestDisk.CHILD));
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members(names)
-            .tls()
+            .enableTls()
             .addConfigLine("data { every = 5 s, min-free = 0 %, limit = off }")
             .addConfigLine("hooks.timeout = 60 s");
     List<Host> hosts = new ArrayList<>();
-    for (Host host : Host.onLoopback(names.length)) {
+    for (Host host : Host.createLoopbackHosts(names.length)) {
       String name = names[hosts.size()];
       DatasetTestDisk disk = kind.apply(hostDirectory(name));
       disks.put(name, disk);
@@ -86,7 +86,7 @@ final class DatasetTestCluster implements AutoCloseable {
                 .formatted(hook, hostDirectory(name), disk.livePath()));
       }
       if (name.startsWith("w")) {
-        spec.witness(name);
+        spec.markAsWitness(name);
       }
     }
     cluster = spec.onHosts(hosts).build();

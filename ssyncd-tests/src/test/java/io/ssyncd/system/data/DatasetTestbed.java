@@ -47,7 +47,8 @@ final class DatasetTestbed {
 
   /** Starts the daemons and an empty dataset. Call {@link #close} also if this fails. */
   void start() throws IOException {
-    ClusterSpec spec = ClusterSpec.in(dir).members(NAMES.toArray(String[]::new)).tls();
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(dir).members(NAMES.toArray(String[]::new)).enableTls();
     List<Host> hosts = new ArrayList<>();
     for (String name : NAMES) {
       hosts.add(prepareHost(name, spec));

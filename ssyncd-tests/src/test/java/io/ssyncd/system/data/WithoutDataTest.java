@@ -28,9 +28,9 @@ class WithoutDataTest {
   void withoutDataSectionNoDatasetClassIsLoadedAndNoDataPortIsOpen() throws IOException {
     Path classes = dir.resolve("classes");
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1")
-            .tls()
+            .enableTls()
             .environment("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();

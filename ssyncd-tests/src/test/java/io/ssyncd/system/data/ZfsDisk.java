@@ -7,7 +7,7 @@ import java.util.Set;
 /** A ZFS pool for dataset tests. The replicated dataset has one child dataset. */
 final class ZfsDisk extends DatasetTestDisk {
   ZfsDisk(Path dir) {
-    super(DataHost.zfs(dir, BYTES));
+    super(DataHost.createWithZfs(dir, BYTES));
     runShell("zfs set atime=off tank").assertSuccess();
   }
 

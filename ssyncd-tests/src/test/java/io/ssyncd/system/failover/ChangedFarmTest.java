@@ -82,11 +82,11 @@ class ChangedFarmTest {
 
     @Test
     void clientsKeepTheirBackendsAfterPoundConfigChanges() throws Exception {
-      List<Host> hosts = Host.onLoopback(2);
+      List<Host> hosts = Host.createLoopbackHosts(2);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2").onHosts(hosts);
+      ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+          DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
@@ -130,11 +130,11 @@ class ChangedFarmTest {
      */
     @Test
     void failoverSkipsBalancerWithRenamedService() throws Exception {
-      List<Host> hosts = Host.onLoopback(3);
+      List<Host> hosts = Host.createLoopbackHosts(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
-      ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "lb3").onHosts(hosts);
+      ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "lb3").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          DaemonCluster cluster = spec.farm(farm(hosts.get(0), FarmChange::before)).build()) {
+          DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
         for (Farm.Backend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
@@ -190,7 +190,7 @@ class ChangedFarmTest {
     }
 
     private List<FarmChange> changes(Host host) {
-      return FarmChange.all(host.address(), FIRST_PORT, network);
+      return FarmChange.allTestCases(host.address(), FIRST_PORT, network);
     }
 
     /**

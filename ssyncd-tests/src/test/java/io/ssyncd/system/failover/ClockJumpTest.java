@@ -54,7 +54,8 @@ class ClockJumpTest {
   void start() {
     String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that jump: " + problem);
-    cluster = ClusterSpec.in(dir).movableClocks().farm("f1", FIVE_MINUTES).build();
+    cluster =
+        ClusterSpec.inDirectory(dir).enableMovableClocks().addFarm("f1", FIVE_MINUTES).build();
 
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);

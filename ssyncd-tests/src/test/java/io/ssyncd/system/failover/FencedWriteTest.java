@@ -109,7 +109,7 @@ class FencedWriteTest {
       balancer.createRecentTable("Z", false);
     }
     ClusterSpec spec =
-        ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent();
+        ClusterSpec.inDirectory(dir).disableStandbySync().onHosts(network.hosts()).enableRecent();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve(name).resolve("tables"));
       for (String table : List.of("A", "Z")) {
@@ -136,7 +136,8 @@ class FencedWriteTest {
    */
   @Test
   void deposedLeaderStopsPoundWritesAndSuccessorHasAllSessions() throws Exception {
-    cluster = ClusterSpec.in(dir).disableStandbySync().farm("f1", Farms.LONG_TTL).build();
+    cluster =
+        ClusterSpec.inDirectory(dir).disableStandbySync().addFarm("f1", Farms.LONG_TTL).build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
@@ -172,7 +173,7 @@ class FencedWriteTest {
 
   private static long poundWriteCount(DaemonMember member) {
     try {
-      return Long.parseLong(member.pound("f1").process().stat("writes"));
+      return Long.parseLong(member.pound("f1").process().readStatistic("writes"));
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }

@@ -29,9 +29,9 @@ class KilledLeaderTest {
   @Test
   void newLeadersPoundHoldsAllTenThousandSessionsAfterFailover() {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .defaultElectionTimeout()
-            .farm("f1", Farms.THREE_SERVICES)
+            .addFarm("f1", Farms.THREE_SERVICES)
             .environment("SSYNCD_JAVA_OPTS", "")
             .build()) {
       cluster.startPounds().start();

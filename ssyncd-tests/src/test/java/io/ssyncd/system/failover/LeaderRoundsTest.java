@@ -29,7 +29,8 @@ class LeaderRoundsTest {
 
   @Test
   void replicatedSessionsSurviveRepeatedLeaderKills() {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.THREE_SERVICES).build()) {
       cluster.startPounds().start();
       Set<String> replicatedSessions = new HashSet<>();
       for (int round = 0; round < ROUNDS; round++) {

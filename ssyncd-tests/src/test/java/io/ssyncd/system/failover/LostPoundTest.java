@@ -33,9 +33,9 @@ class LostPoundTest {
   @BeforeAll
   static void start() {
     cluster =
-        ClusterSpec.in(dir)
-            .farm("f1", Farms.THREE_SERVICES)
-            .farm("f2", Farms.THREE_SERVICES)
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.THREE_SERVICES)
+            .addFarm("f2", Farms.THREE_SERVICES)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("client-", SESSIONS);

@@ -40,7 +40,7 @@ class PoundWithoutEventsTest {
 
   @BeforeEach
   void start() {
-    cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build();
+    cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.THREE_SERVICES).build();
     affectedMember = cluster.startPounds().start().awaitLeader();
     affectedMember.pound("f1").generateTraffic("client-", SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);

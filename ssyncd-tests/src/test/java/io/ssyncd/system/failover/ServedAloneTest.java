@@ -47,9 +47,9 @@ class ServedAloneTest {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .addConfigLine("promotion.vip = [\"" + VIP + "\"]")
             .addConfigLine("promotion.deadline = 2 s")
             // Use a long hold-down, so that its expiry cannot be what moves leadership to the VIP

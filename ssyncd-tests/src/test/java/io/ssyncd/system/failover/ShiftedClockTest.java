@@ -53,7 +53,12 @@ class ShiftedClockTest {
     for (NetworkNamespace balancer : network.namespaces()) {
       balancer.createRecentTable("T4", false);
     }
-    cluster = ClusterSpec.in(dir).onHosts(network.hosts()).movableClocks().enableRecent().build();
+    cluster =
+        ClusterSpec.inDirectory(dir)
+            .onHosts(network.hosts())
+            .enableMovableClocks()
+            .enableRecent()
+            .build();
     leader = cluster.member("lb1");
     cluster.shiftClock(leader, AHEAD);
     cluster.start().awaitLeader();

@@ -35,7 +35,10 @@ class SuspendedFollowerTest {
   @Test
   void followerCatchesUpAfterBeingSuspendedFor90Seconds() {
     try (DaemonCluster cluster =
-            ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.LONG_TTL).build();
+            ClusterSpec.inDirectory(dir)
+                .defaultElectionTimeout()
+                .addFarm("f1", Farms.LONG_TTL)
+                .build();
         AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember follower = cluster.followers().get(0);

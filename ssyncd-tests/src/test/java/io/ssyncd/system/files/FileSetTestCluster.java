@@ -92,15 +92,15 @@ final class FileSetTestCluster implements AutoCloseable {
                   dir.resolve("reload"),
                   String.join("\n", fileSetSettings));
       ClusterSpec spec =
-          ClusterSpec.in(dir)
+          ClusterSpec.inDirectory(dir)
               .members(names.toArray(String[]::new))
               .onHosts(hosts)
-              .tls()
+              .enableTls()
               .addConfigLine(set);
       if (vip) {
         spec.addConfigLine("promotion.vip = [\"" + VIP + "\"]");
       }
-      names.stream().filter(name -> name.startsWith("w")).forEach(spec::witness);
+      names.stream().filter(name -> name.startsWith("w")).forEach(spec::markAsWitness);
       FileSetTestCluster made = new FileSetTestCluster(dir, network, spec.build());
       made.cluster.start();
       made.awaitLeader();

@@ -67,7 +67,7 @@ class FilesOperatorTest {
   }
 
   @Test
-  void jsonOutputMatchesDocumentedSchemaAndRestoreRollsBack() throws Exception {
+  void filesCommandsMatchJsonSchemaAndRestoreRevertsToEarlierVersion() throws Exception {
     runAndCheckSchema(one, DIFFER, "status");
     sets.edit(one, "main", "one\n");
     Files.writeString(sets.fileSetDirectory(one).resolve("gone"), "x");

@@ -35,7 +35,7 @@ class FilesSecretTest {
   }
 
   @Test
-  void aWitnessNeedsNoRestartWhenAFileSetChanges() throws Exception {
+  void witnessReloadsChangedFileSetSettingsWithoutRestart() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     try (FileSetTestCluster sets =
         FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {

@@ -37,7 +37,7 @@ class CheckShellTest {
     "lib/sourced, # shellcheck shell=sh",
     "lib/sourced.sh, # no interpreter line"
   })
-  void rejectsANewScriptWithAFinding(String path, String firstLine) throws IOException {
+  void rejectsNewScriptWithShellcheckWarning(String path, String firstLine) throws IOException {
     write(path, firstLine + UNQUOTED_VARIABLE);
 
     ExternalCommand.Result result = check();

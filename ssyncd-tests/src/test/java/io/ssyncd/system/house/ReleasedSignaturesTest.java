@@ -22,7 +22,7 @@ class ReleasedSignaturesTest {
 
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#all")
-  void keepsTheApiOfTheRelease(String release) throws Exception {
+  void publicApiStaysCompatibleWithEachEarlierRelease(String release) throws Exception {
     SortedSet<String> released =
         new TreeSet<>(Files.readAllLines(ReleasedDataArchive.resource(release, "signatures.txt")));
 

@@ -84,7 +84,7 @@ class KeepalivedTest {
     try (BalancerNetwork network = BalancerNetwork.of(1)) {
       String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
       Path file = dir.resolve(example);
-      Files.writeString(file, KeepalivedExample.withHeartbeatCheck(text, dir));
+      Files.writeString(file, KeepalivedExample.installHeartbeatCheckScript(text, dir));
       KeepalivedProcess.validateConfig(network.namespaces().get(0), file);
     }
   }

@@ -57,11 +57,11 @@ public final class VipCluster implements AutoCloseable {
       balancer.createRecentTable(TABLE, false);
     }
     ClusterSpec spec =
-        ClusterSpec.in(directory)
+        ClusterSpec.inDirectory(directory)
             .onHosts(network.hosts())
             .defaultElectionTimeout()
             .enableRecent()
-            .farm(FARM, Farms.LONG_TTL);
+            .addFarm(FARM, Farms.LONG_TTL);
     for (String line : lines) {
       spec.addConfigLine(line);
     }
@@ -237,7 +237,7 @@ public final class VipCluster implements AutoCloseable {
     }
     Files.writeString(host.recentTablesDirectory().resolve(TABLE), "/");
     Files.deleteIfExists(member.trackFile());
-    Files.deleteIfExists(KeepalivedExample.fifo(member));
+    Files.deleteIfExists(KeepalivedExample.notifyFifoPath(member));
     network.reconnect(member);
     poundHttpListener(member).close();
     startPound(member);

@@ -44,7 +44,7 @@ class NewKindTest {
   }
 
   private DaemonCluster cluster() throws Exception {
-    ClusterSpec spec = ClusterSpec.in(dir).members("lb1", "lb2", "w1").witness("w1");
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "w1").markAsWitness("w1");
     spec.environment("SSYNCD_JAVA_OPTS", SMALL_FILES);
     for (String balancer : List.of("lb1", "lb2")) {
       Path files = Files.createDirectories(dir.resolve("lines-" + balancer));

@@ -39,7 +39,7 @@ class ImportTest {
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).addConfigLine("http.delete-hold = 1 s").build();
+    cluster = ClusterSpec.inDirectory(dir).addConfigLine("http.delete-hold = 1 s").build();
     leader = cluster.start().awaitLeader();
   }
 
@@ -149,7 +149,7 @@ class ImportTest {
   }
 
   @Test
-  void aKilledClientDoesNotKeepTheNextOneFromImporting() {
+  void killedImportCommandDoesNotBlockTheNextImport() {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       try (BackgroundImport killed = BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
         cluster.awaitThat("a hello", () -> legacyMaster.helloCount() > 0);

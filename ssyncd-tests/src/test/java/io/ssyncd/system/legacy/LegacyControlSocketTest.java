@@ -52,8 +52,8 @@ class LegacyControlSocketTest {
   static void start() throws IOException {
     Files.createDirectory(dir.resolve("proc"));
     ClusterSpec spec =
-        ClusterSpec.in(dir)
-            .farm(capturedFarm())
+        ClusterSpec.inDirectory(dir)
+            .addFarm(capturedFarm())
             .addConfigLine("recent.proc-dir = \"" + dir.resolve("proc") + "\"");
     for (String name : List.of("lb1", "lb2", "lb3")) {
       spec.addMemberConfigLine(
@@ -94,7 +94,8 @@ class LegacyControlSocketTest {
     List<Exchange> all = new ArrayList<>();
     String text =
         new String(
-            ProtocolCaptures.resource(ProtocolCaptures.CONTROL_PROTOCOL), StandardCharsets.UTF_8);
+            ProtocolCaptures.readResource(ProtocolCaptures.CONTROL_PROTOCOL),
+            StandardCharsets.UTF_8);
     for (String line : text.lines().toList()) {
       Matcher form = LINE.matcher(line);
       assertThat(form.matches()).as(line).isTrue();

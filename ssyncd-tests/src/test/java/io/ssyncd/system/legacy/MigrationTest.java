@@ -49,11 +49,11 @@ class MigrationTest {
 
   @BeforeEach
   void startLegacyPair() {
-    List<Host> hosts = Host.onLoopback(3);
+    List<Host> hosts = Host.createLoopbackHosts(3);
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(hosts)
-            .farm("shop", "4x300")
+            .addFarm("shop", "4x300")
             .addMemberConfigLine(
                 "lb2",
                 "legacy { listen = \"%s:%d\", allow = [\"127.0.0.0/8\"] }"

@@ -56,7 +56,7 @@ class OldCommandsTest {
 
   @BeforeAll
   static void start() throws Exception {
-    String address = Host.onLoopback(1).get(0).address();
+    String address = Host.createLoopbackHosts(1).get(0).address();
     if (NetworkNamespace.isPermitted()) {
       // Use a network namespace, so that the clear commands do not empty this machine's xt_recent
       // tables.
@@ -184,7 +184,7 @@ class OldCommandsTest {
 
   @ParameterizedTest
   @CsvSource({"switch master", "switch master port 9999"})
-  void switchMasterOnTheLeaderSucceedsWithoutChange(String words) {
+  void switchMasterCommandIsANoOpOnTheLeader(String words) {
     assertThat(host.runCtl(words.split(" ")).assertSuccess().out()).isEmpty();
     assertThat(host.runCtl("show", "mode").assertSuccess().out()).isEqualTo("master\n");
   }

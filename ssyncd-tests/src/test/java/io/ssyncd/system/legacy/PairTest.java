@@ -26,7 +26,7 @@ class PairTest {
    */
   @Test
   void pairFormsWhenBackupStartsFirstAndSurvivesMasterRestart() throws Exception {
-    List<Host> hosts = Host.onLoopback(2);
+    List<Host> hosts = Host.createLoopbackHosts(2);
     String a = hosts.get(0).address();
     String b = hosts.get(1).address();
     try (PairHost master = PairHost.onLocalMachine(dir.resolve("a"));
@@ -73,7 +73,7 @@ class PairTest {
     try (PairHost host = PairHost.onLocalMachine(dir.resolve("a"))) {
       String start =
           "ssyncd -M --bind %s --data-dir %s >/dev/null 2>&1 & ssyncdctl show mode"
-              .formatted(Host.onLoopback(1).get(0).address(), host.dataDirectory());
+              .formatted(Host.createLoopbackHosts(1).get(0).address(), host.dataDirectory());
       assertThat(host.run("sh", "-c", start).assertSuccess().out()).isEqualTo("master\n");
     }
   }
@@ -96,7 +96,7 @@ class PairTest {
     assertThat(file.err()).contains(absent.toString());
     Files.createDirectories(dir.resolve("a/run/s.sock"));
     ExternalCommand.Result directory =
-        host.start("-M", "--bind", Host.onLoopback(1).get(0).address());
+        host.start("-M", "--bind", Host.createLoopbackHosts(1).get(0).address());
     assertThat(directory.exit()).isEqualTo(78);
     assertThat(directory.err()).contains("is a directory");
     assertThat(host.output()).contains("is a directory");

@@ -35,7 +35,9 @@ class ChangingMembersTest {
    */
   private ClusterSpec specWithThreeOfFourMembers() {
     ClusterSpec spec =
-        ClusterSpec.in(dir).members("lb1", "lb2", "lb3", "lb4").farm("f1", Farms.ONE_SERVICE);
+        ClusterSpec.inDirectory(dir)
+            .members("lb1", "lb2", "lb3", "lb4")
+            .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
       spec.configuredMembersOf(name, FIRST);
     }

@@ -27,7 +27,8 @@ class LostMajorityTest {
 
   @Test
   void leaderWithoutQuorumStopsIngestingAndReplicatesNewSessionsAfterRecovery() {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("before-", 100);
       cluster.awaitSessions("f1", 100);

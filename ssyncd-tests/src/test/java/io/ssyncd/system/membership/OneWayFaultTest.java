@@ -48,7 +48,8 @@ class OneWayFaultTest {
   void start() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
-    cluster = ClusterSpec.in(dir).onHosts(network.hosts()).defaultElectionTimeout().build();
+    cluster =
+        ClusterSpec.inDirectory(dir).onHosts(network.hosts()).defaultElectionTimeout().build();
     cluster.start().awaitLeader();
     awaitRecovery();
     recordRoles();

@@ -50,10 +50,10 @@ class PartitionTest {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
             .defaultElectionTimeout()
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     cluster.startPounds().start().awaitLeader();

@@ -56,7 +56,7 @@ class RecentEntryRemovalTest {
       addIptablesRule(balancer, "-p tcp --dport 2222 -j DROP");
     }
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
             .enableRecent()
             .addConfigLine("recent.materialise = continuous")
@@ -97,7 +97,7 @@ class RecentEntryRemovalTest {
 
   @Test
   @Tag("share-8")
-  void unbanAndClosedPortPersistForOneMinute() throws Exception {
+  void entriesRemovedByUnbanOrPortKnockingStayRemovedForOneMinute() throws Exception {
     assertUnbanPersists(Duration.ofMinutes(1));
     assertClosedPortPersists(Duration.ofMinutes(1));
   }

@@ -26,9 +26,12 @@ class SmallClustersTest {
   @TempDir Path dir;
 
   @Test
-  void survivorOfTwoMemberClusterCountsAndWritesLastKnownSessions() throws IOException {
+  void countAndWriteLastKnownCommandsWorkOnSurvivorOfTwoMemberCluster() throws IOException {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir).members("lb1", "lb2").farm("f1", Farms.ONE_SERVICE).build()) {
+        ClusterSpec.inDirectory(dir)
+            .members("lb1", "lb2")
+            .addFarm("f1", Farms.ONE_SERVICE)
+            .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       assertThat(leader.hasWarning("two-nodes")).isTrue();
       leader.pound("f1").generateTraffic("client-", 100);
@@ -54,10 +57,10 @@ class SmallClustersTest {
   @Test
   void witnessIsReportedAsWitnessAndDoesNotBecomeLeader() throws IOException {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1", "lb2", "w1")
-            .witness("w1")
-            .farm("f1", Farms.ONE_SERVICE)
+            .markAsWitness("w1")
+            .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       cluster.member("lb1").pound("f1").start();
       cluster.member("lb2").pound("f1").start();

@@ -37,7 +37,10 @@ class WipedMemberTest {
   @Tag("share-8")
   void wipedMemberCatchesUpWithHundredThousandSessions() {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir).defaultElectionTimeout().farm("f1", Farms.ONE_SERVICE).build()) {
+        ClusterSpec.inDirectory(dir)
+            .defaultElectionTimeout()
+            .addFarm("f1", Farms.ONE_SERVICE)
+            .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       for (int held = 20_000; held <= SESSIONS; held += 20_000) {
         leader.pound("f1").generateTraffic("upto-" + held + "-", 20_000);
@@ -73,9 +76,9 @@ class WipedMemberTest {
   @Test
   void memberThatLostOnlyItsLogRefusesToStartAndPrintsRecoverySteps() throws IOException {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .addConfigLine("cluster.durability = fsync")
-            .farm("f1", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SOME);
@@ -104,9 +107,9 @@ class WipedMemberTest {
   @Test
   void wipedMemberCatchesUpAndCountsTowardsQuorumAgain() {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .addConfigLine("cluster.durability = fsync")
-            .farm("f1", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SOME);

@@ -59,16 +59,16 @@ class NftExpiryFailoverTest {
   @TempDir Path dir;
 
   @Test
-  void failoverKeepsIdleExpiryTimesAndShortensBusyOnesByAtMostATenth() throws Exception {
+  void failoverKeepsExpiryOfIdleClientsAndCutsActiveClientsByAtMostTenPercent() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     log.info("seed {}", seed);
     try (BalancerNetwork network = BalancerNetwork.of(3);
         L4Farm farm = L4Farm.create(network.namespaces().subList(0, 2));
         DaemonCluster cluster =
-            ClusterSpec.in(dir)
+            ClusterSpec.inDirectory(dir)
                 .onHosts(network.hosts())
                 .members("lb1", "lb2", "w1")
-                .witness("w1")
+                .markAsWitness("w1")
                 .addConfigLine("promotion.vip = [\"10.0.0.100\"]")
                 .addConfigLine(NftExample.section())
                 .addConfigLine(

@@ -214,10 +214,10 @@ class NftFarmTest {
   }
 
   private ClusterSpec spec() {
-    return ClusterSpec.in(dir)
+    return ClusterSpec.inDirectory(dir)
         .onHosts(network.hosts())
         .members("lb1", "lb2", "w1")
-        .witness("w1")
+        .markAsWitness("w1")
         .addConfigLine("promotion.vip = [\"10.0.0.100\"]");
   }
 

@@ -56,7 +56,7 @@ class NftOperatorTest {
       balancer.run("sysctl", "-qw", "net.ipv4.ip_forward=1");
     }
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
             .environment(
                 "SSYNCD_JAVA_OPTS", "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576")

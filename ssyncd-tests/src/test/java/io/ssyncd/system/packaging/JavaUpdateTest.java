@@ -35,7 +35,7 @@ class JavaUpdateTest {
   @TempDir Path dir;
 
   @Test
-  void runsProgramsWithoutSystemdVariablesAfterJdkIsDeleted() throws IOException {
+  void daemonStillRunsHooksAfterItsJdkIsDeletedAndHidesSystemdVariables() throws IOException {
     assumeTrue(NetworkNamespace.isPermitted(), "the check of a file set needs a mount namespace");
     Path jdk = copyJdk();
     Path set = Files.createDirectory(dir.resolve("web"));
@@ -49,10 +49,10 @@ class JavaUpdateTest {
           PosixFilePermissions.fromString("rwxr-xr-x"));
     }
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1", "w")
-            .witness("w")
-            .tls()
+            .markAsWitness("w")
+            .enableTls()
             .addConfigLine("files.sets.web { path = \"%s\", collect = by-hand }".formatted(set))
             .addConfigLine(
                 "files.sets.web { check = [\"%1$s/check\"], reload = [\"%1$s/reload\"] }"

@@ -25,7 +25,7 @@ class SystemdTest {
   void notifiesSystemdOfReadinessWithoutQuorumAndOfLaterStateChanges() throws Exception {
     String socket = dir.resolve("notify").toString();
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .memberEnvironment("lb1", "NOTIFY_SOCKET", socket)
             .memberEnvironment("lb1", "WATCHDOG_USEC", "2000000");
     try (SystemdSocket systemd = new SystemdSocket(socket);

@@ -19,7 +19,7 @@ class TutorialTest {
   private final List<Runbook.Line> commands = Runbook.read(TutorialHosts.PAGE).commands();
 
   @Test
-  void noHostNeedsMoreThanEightCommands() {
+  void tutorialHasAtMostEightCommandsPerHost() {
     Map<String, Long> counts =
         commands.stream()
             .flatMap(line -> TutorialHosts.hostsForPrompt(line.host()).stream())

@@ -30,7 +30,7 @@ class DataDirectoryPermissionsTest {
 
   @Test
   void dataFilesArePrivateDespiteUmaskZeroAndWorldReadableDirectory() throws Exception {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).members("lb1").build()) {
+    try (DaemonCluster cluster = ClusterSpec.inDirectory(dir).members("lb1").build()) {
       DaemonMember member = cluster.members().get(0);
       Files.createDirectories(member.dataDirectory());
       Files.setAttribute(member.dataDirectory(), "unix:mode", 0755);

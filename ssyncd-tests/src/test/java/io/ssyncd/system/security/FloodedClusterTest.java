@@ -45,9 +45,9 @@ class FloodedClusterTest {
   @Tag("share-8")
   void restartedMemberCatchesUpDuringConnectionFlood(
       boolean tls, boolean allowed, TestReporter reporter) {
-    ClusterSpec spec = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE);
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE);
     if (tls) {
-      spec.tls();
+      spec.enableTls();
     }
     if (allowed) {
       spec.addConfigLine("cluster.allow = [\"" + ELSEWHERE + "\"]");

@@ -49,7 +49,7 @@ class HostileBytesTest {
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).build().start();
+    cluster = ClusterSpec.inDirectory(dir).build().start();
     leader = cluster.awaitLeader();
     term = termOf(leader);
   }

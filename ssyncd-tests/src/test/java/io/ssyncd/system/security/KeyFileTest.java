@@ -32,7 +32,8 @@ class KeyFileTest {
   void sharedKeyCanBeEnabledByRollingRestartWithTheLeaderLast() throws IOException {
     Path key = Files.writeString(dir.resolve("cluster.key"), "0123456789abcdef".repeat(4));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.ONE_SERVICE).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
       cluster.awaitSessions("f1", SESSIONS);

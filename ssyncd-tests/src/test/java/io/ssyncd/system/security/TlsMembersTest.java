@@ -33,11 +33,11 @@ class TlsMembersTest {
   @Test
   void addsFourthMemberAndReplacesDeadMemberWithNewCertificates() throws IOException {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
-            .tls()
+        ClusterSpec.inDirectory(dir)
+            .enableTls()
             .members("lb1", "lb2", "lb3", "lb4")
             .configuredMembersOf("lb4", "lb4", "lb2")
-            .farm("f1", Farms.ONE_SERVICE);
+            .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
       spec.configuredMembersOf(name, FIRST);
     }

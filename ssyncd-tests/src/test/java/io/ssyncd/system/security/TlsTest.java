@@ -36,7 +36,7 @@ class TlsTest {
 
   @Test
   void tlsClusterRejectsPlainTextReloadsCertificatesAndFailsOver() throws IOException {
-    try (DaemonCluster cluster = spec().farm("f1", Farms.ONE_SERVICE).build()) {
+    try (DaemonCluster cluster = spec().addFarm("f1", Farms.ONE_SERVICE).build()) {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);
@@ -156,7 +156,7 @@ class TlsTest {
   }
 
   private ClusterSpec spec() {
-    return ClusterSpec.in(dir).tls();
+    return ClusterSpec.inDirectory(dir).enableTls();
   }
 
   private Path tlsDir() {

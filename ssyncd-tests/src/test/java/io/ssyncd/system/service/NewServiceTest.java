@@ -34,9 +34,9 @@ class NewServiceTest {
 
   private DaemonCluster cluster() throws Exception {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1", "lb2", "w1")
-            .witness("w1")
+            .markAsWitness("w1")
             .environment("SSYNCD_JAVA_OPTS", pluginJavaOptions());
     for (String member : List.of("lb1", "lb2", "w1")) {
       Path lines = Files.createDirectories(dir.resolve("lines-" + member));

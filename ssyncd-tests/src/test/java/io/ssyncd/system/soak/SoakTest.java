@@ -76,10 +76,10 @@ class SoakTest {
   void randomFaultsCauseNoDataLossCommitStallOrResourceLeak() {
     log.info("-Dssyncd.seed={} -Dssyncd.soak.minutes={}", SEED, LENGTH.toMinutes());
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .defaultElectionTimeout()
-            .farm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
-            .farm(SoakTraffic.MARKER_FARM, "2x86400")
+            .addFarm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
+            .addFarm(SoakTraffic.MARKER_FARM, "2x86400")
             .environment("SSYNCD_JAVA_OPTS", "")
             .build();
     try (DaemonCluster closed = cluster) {

@@ -53,10 +53,10 @@ class FarBehindTest {
   void stopFollowerUntilLogsAreCompacted() {
     log.info("seed {}", SEED);
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .addConfigLine("cluster.durability = fsync")
             .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").generateTraffic("before-", BEFORE);

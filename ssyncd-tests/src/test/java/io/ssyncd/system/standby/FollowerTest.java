@@ -31,7 +31,7 @@ class FollowerTest {
 
   @BeforeAll
   static void start() {
-    cluster = ClusterSpec.in(dir).farm("f1", Farms.THREE_SERVICES).build();
+    cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.THREE_SERVICES).build();
     leader = cluster.startPounds().start().awaitLeader();
   }
 

@@ -51,7 +51,11 @@ class KernelTablesTest {
       balancer.createRecentTable("T6", true);
     }
     cluster =
-        ClusterSpec.in(dir).disableStandbySync().onHosts(network.hosts()).enableRecent().build();
+        ClusterSpec.inDirectory(dir)
+            .disableStandbySync()
+            .onHosts(network.hosts())
+            .enableRecent()
+            .build();
   }
 
   /** Starts any stopped daemons and empties all xt_recent tables. */
@@ -109,7 +113,7 @@ class KernelTablesTest {
   }
 
   @Test
-  void writeRecentOnStockKernelKeepsExistingEntries() throws Exception {
+  void writeCommandKeepsExistingXtRecentEntriesOnUnpatchedKernel() throws Exception {
     Files.writeString(network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.1");
     cluster.awaitCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);

@@ -36,8 +36,8 @@ class PoundStandbySyncSystemTest {
   @Test
   void standbySyncUpdatesFollowerPoundsAndMergesTheirLocalSessions() {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
-            .farm("f1", Farms.LONG_TTL)
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.LONG_TTL)
             .addConfigLine("http.farms.f1.materialise = continuous")
             .addConfigLine("http.materialise-interval = 5 s");
     try (DaemonCluster cluster = spec.build()) {
@@ -75,7 +75,8 @@ class PoundStandbySyncSystemTest {
 
   @Test
   void standbySyncRefillsRestartedPoundWithoutNewChanges() {
-    try (DaemonCluster cluster = ClusterSpec.in(dir).farm("f1", Farms.LONG_TTL).build()) {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember idle = cluster.followers().get(0);
       leader.pound("f1").generateTraffic("first-", FIRST);

@@ -49,7 +49,7 @@ class RecentStandbySyncSystemTest {
       balancer.createRecentTable("T6", true);
     }
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
             .enableRecent()
             .addConfigLine("recent.materialise = continuous")

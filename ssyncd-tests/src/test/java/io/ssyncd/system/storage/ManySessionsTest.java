@@ -34,9 +34,9 @@ class ManySessionsTest {
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void twoMillionSessionsFitIntoAHeapOfTwoAndAHalfGigabytes() {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("lb1")
-            .farm("f1", Farms.ONE_SERVICE)
+            .addFarm("f1", Farms.ONE_SERVICE)
             .environment("SSYNCD_JAVA_OPTS", "-Xmx2500m")
             .build()) {
       DaemonMember node = cluster.startPounds().start().awaitLeader();

@@ -188,7 +188,7 @@ class RefusedStartTest {
   }
 
   private ClusterSpec spec() {
-    return ClusterSpec.in(dir).members("lb1");
+    return ClusterSpec.inDirectory(dir).members("lb1");
   }
 
   private static DaemonMember singleMember(ClusterSpec spec) {

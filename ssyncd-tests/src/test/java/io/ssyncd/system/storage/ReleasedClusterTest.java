@@ -82,7 +82,7 @@ class ReleasedClusterTest {
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
-  void servesEverythingThatTheReleaseStored(String release) throws Exception {
+  void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
     for (Feature feature : Feature.values()) {
       Optional<String> obstacle = feature.findMissingPrerequisite();
       assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
@@ -101,7 +101,7 @@ class ReleasedClusterTest {
 
       // Clear all records first, because a restore keeps records that were used after the snapshot
       // was saved.
-      for (RecordStore store : testbed.stores()) {
+      for (RecordStore store : testbed.recordStores()) {
         TestbedRequests.sendExpectingSuccess(leader, request("clear").put("kind", store.kind()));
       }
       leader
@@ -133,7 +133,7 @@ class ReleasedClusterTest {
   private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
     testbed.cluster().awaitConvergence();
     for (DaemonMember member : testbed.cluster().members()) {
-      for (RecordStore store : testbed.stores()) {
+      for (RecordStore store : testbed.recordStores()) {
         List<JsonNode> records = ofKind(expected, store);
         assertThat(TestbedRequests.records(member, store.kind()))
             .as("%s records on %s", store.kind(), member.name())
@@ -145,7 +145,7 @@ class ReleasedClusterTest {
 
   private static void assertWrittenToPoundAndKernel(
       ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
-    for (RecordStore store : testbed.stores()) {
+    for (RecordStore store : testbed.recordStores()) {
       assertThat(store.read(leader))
           .as("%s records that the leader %s wrote", store.kind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
@@ -168,7 +168,7 @@ class ReleasedClusterTest {
           .map(generation -> withFieldsOf(generations, generation))
           .isEqualTo(generations);
       assertThat(status.path("aside")).as("data set aside on %s", member.name()).isEmpty();
-      assertThat(testbed.generationsOnDisk(member, trees.keySet()))
+      assertThat(testbed.listSnapshotTreesOnDisk(member, trees.keySet()))
           .as("generations on the disk of %s", member.name())
           .isEqualTo(trees);
     }
@@ -183,7 +183,7 @@ class ReleasedClusterTest {
             .asText();
     testbed.awaitDatasetCopies(leader, next);
     for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(testbed.generationsOnDisk(member, Set.of(next)))
+      assertThat(testbed.listSnapshotTreesOnDisk(member, Set.of(next)))
           .containsEntry(next, TreeListing.of(testbed.datasetDirectory(leader)));
     }
   }
@@ -257,10 +257,10 @@ class ReleasedClusterTest {
   private DaemonCluster firstReleaseCluster(NetworkNamespace network, ReleasedDataArchive released)
       throws Exception {
     ClusterSpec spec =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .members("n1", "n2", "n3")
             .addConfigLine("cluster.name = bars")
-            .farm("extra", Farms.LONG_TTL);
+            .addFarm("extra", Farms.LONG_TTL);
     List<Host> hosts = new ArrayList<>();
     for (int i = 1; i <= 3; i++) {
       String address = "10.99.0." + i;

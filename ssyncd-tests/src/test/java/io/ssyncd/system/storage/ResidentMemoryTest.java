@@ -28,8 +28,8 @@ class ResidentMemoryTest {
   @Test
   void residentMemoryStaysUnder400MbWithHundredThousandSessions() {
     try (DaemonCluster cluster =
-        ClusterSpec.in(dir)
-            .farm("f1", Farms.THREE_SERVICES)
+        ClusterSpec.inDirectory(dir)
+            .addFarm("f1", Farms.THREE_SERVICES)
             .environment("SSYNCD_JAVA_OPTS", "")
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

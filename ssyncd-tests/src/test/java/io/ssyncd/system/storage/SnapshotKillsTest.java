@@ -46,9 +46,9 @@ class SnapshotKillsTest {
   static void start() {
     log.info("seed {}", SEED);
     cluster =
-        ClusterSpec.in(dir)
+        ClusterSpec.inDirectory(dir)
             .addConfigLine("cluster.durability = fsync")
-            .farm("f1", Farms.LONG_TTL)
+            .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {

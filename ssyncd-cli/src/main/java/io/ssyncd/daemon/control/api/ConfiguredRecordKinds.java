@@ -29,7 +29,7 @@ public final class ConfiguredRecordKinds {
     return all.get(kind);
   }
 
-  public Set<Kind> all() {
+  public Set<Kind> allKinds() {
     return all.keySet();
   }
 

@@ -97,7 +97,7 @@ public final class SecretRedactor {
    * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
    * them.
    */
-  static SecretRedactor withoutRevealing(
+  static SecretRedactor alwaysHidingSecretKeys(
       Predicate<SessionKey> secret, RecordJsonConverter json, ControlClientCredentials access) {
     return new SecretRedactor(secret, json, access.canSeeSecrets(), /* reveal= */ false);
   }
@@ -151,7 +151,7 @@ public final class SecretRedactor {
    *
    * @param equal whether the search text equals the session key
    */
-  public boolean isVisibleKeyMatch(SessionKey key, boolean equal) {
+  public boolean isMatchPermittedForClient(SessionKey key, boolean equal) {
     // Record that a secret key was skipped even if the key does not equal the search text. The
     // response reports skipped keys, so recording only matches would confirm a guessed key to an
     // unauthorized client.
@@ -187,14 +187,15 @@ public final class SecretRedactor {
   /** Returns whether the replicated state contains secret keys that this client may not learn. */
   boolean hasKeysForbiddenToClient(TableView table) {
     return !maySeeSecrets
-        && table.counts().keySet().stream().anyMatch(scope -> isForbiddenToClient(scope, table));
+        && table.counts().keySet().stream()
+            .anyMatch(scope -> scopeHasKeyForbiddenToClient(scope, table));
   }
 
   /**
    * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
-  private boolean isForbiddenToClient(Scope scope, TableView table) {
+  private boolean scopeHasKeyForbiddenToClient(Scope scope, TableView table) {
     Set<Fields> checkedServices = new HashSet<>();
     Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);

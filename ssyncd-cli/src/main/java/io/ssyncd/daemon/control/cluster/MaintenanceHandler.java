@@ -40,7 +40,7 @@ public final class MaintenanceHandler implements ControlHandler {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
-        forced = handOver.overriddenSafetyCheck();
+        forced = handOver.refusalReasonIgnoredByForce();
       } catch (LogUnavailableException e) {
         if (!request.path("force").asBoolean()) {
           throw e;
@@ -49,7 +49,7 @@ public final class MaintenanceHandler implements ControlHandler {
       }
     }
     saveMaintenanceMode(maintenanceOn);
-    reply.sendResult(ExitCode.OK, result(maintenanceOn, successor, forced));
+    reply.sendResult(ExitCode.OK, buildResponseJson(maintenanceOn, successor, forced));
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {
@@ -61,7 +61,7 @@ public final class MaintenanceHandler implements ControlHandler {
     }
   }
 
-  private static ObjectNode result(
+  private static ObjectNode buildResponseJson(
       boolean maintenanceOn, @Nullable String successor, @Nullable String forced) {
     return JsonNodeFactory.instance
         .objectNode()

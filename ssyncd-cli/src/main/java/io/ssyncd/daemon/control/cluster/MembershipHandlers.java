@@ -29,10 +29,10 @@ public final class MembershipHandlers {
   }
 
   public Map<String, ControlHandler> handlersByCommand() {
-    return Map.of("member-add", this::add, "member-remove", this::remove);
+    return Map.of("member-add", this::handleMemberAdd, "member-remove", this::handleMemberRemove);
   }
 
-  private void add(ObjectNode request, ControlResponse reply)
+  private void handleMemberAdd(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     String address = request.path("address").asText();
     HostPort at =
@@ -52,7 +52,7 @@ public final class MembershipHandlers {
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }
 
-  private void remove(ObjectNode request, ControlResponse reply)
+  private void handleMemberRemove(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     ClusterCall.await(
         node.removeMember(request.path("name").asText(), request.path("force").asBoolean()));

@@ -44,8 +44,8 @@ public final class SwitchHandler implements ControlHandler {
           throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
     ObjectNode result = JsonNodeFactory.instance.objectNode();
-    if (handOver.overriddenSafetyCheck() != null) {
-      result.put("forced", handOver.overriddenSafetyCheck());
+    if (handOver.refusalReasonIgnoredByForce() != null) {
+      result.put("forced", handOver.refusalReasonIgnoredByForce());
     }
     reply.sendResult(ExitCode.OK, result);
   }

@@ -87,7 +87,7 @@ final class ChangeStream implements TableListener {
      * Returns how many changes this log entry counts as towards the queue limit: one for the entry,
      * plus one for each of its mutations.
      */
-    int weight() {
+    int queuedChangeCount() {
       return 1 + mutations(entry).size();
     }
   }
@@ -103,7 +103,7 @@ final class ChangeStream implements TableListener {
   }
 
   private void enqueue(AppliedEntry applied) {
-    if (overrun || depth.addAndGet(applied.weight()) > MAX_QUEUED_CHANGES) {
+    if (overrun || depth.addAndGet(applied.queuedChangeCount()) > MAX_QUEUED_CHANGES) {
       overrun = true;
     } else {
       queue.add(applied);
@@ -126,7 +126,8 @@ final class ChangeStream implements TableListener {
    * @param index the index of the last log entry applied before the stream starts
    * @throws IOException if the client has disconnected
    */
-  void stream(ControlResponse reply, long index) throws IOException, InterruptedException {
+  void sendChangesUntilDisconnected(ControlResponse reply, long index)
+      throws IOException, InterruptedException {
     reply.sendItem(JSON.objectNode().put("index", index));
     reply.flush();
     long last = index;
@@ -144,8 +145,8 @@ final class ChangeStream implements TableListener {
         reply.sendItem(JSON.objectNode().put("index", last));
       } else {
         last = next.index();
-        depth.addAndGet(-next.weight());
-        send(next, reply);
+        depth.addAndGet(-next.queuedChangeCount());
+        sendMatchingChanges(next, reply);
       }
       if (redactor.hasSkippedSecrets() && !skipReported) {
         reply.sendItem(redactor.markIfSecretsSkipped(JSON.objectNode().put("index", last)));
@@ -162,7 +163,7 @@ final class ChangeStream implements TableListener {
             + " changes behind; run the command again");
   }
 
-  private void send(AppliedEntry applied, ControlResponse reply) throws IOException {
+  private void sendMatchingChanges(AppliedEntry applied, ControlResponse reply) throws IOException {
     List<ObjectNode> changes = toJsonItems(applied);
     for (ObjectNode change : changes) {
       reply.sendItem(change.put("index", applied.index()));

@@ -41,10 +41,10 @@ public final class FindAndHistoryHandlers {
   }
 
   public Map<String, ControlHandler> handlersByCommand() {
-    return Map.of("find", this::find, "history", this::history);
+    return Map.of("find", this::handleFind, "history", this::handleHistory);
   }
 
-  private void find(ObjectNode request, ControlResponse reply)
+  private void handleFind(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     Predicate<SessionKey> keyFilter = parseKeyFilter(request, redactor);
@@ -99,7 +99,7 @@ public final class FindAndHistoryHandlers {
         : to.put("index", change.index()).put("at", formatTimestamp(change.atMs()));
   }
 
-  private void history(ObjectNode request, ControlResponse reply)
+  private void handleHistory(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     int limit = request.path("limit").asInt(DEFAULT_CHANGE_LIMIT);
     if (limit < 1 || limit > Histories.MAX_CHANGES) {

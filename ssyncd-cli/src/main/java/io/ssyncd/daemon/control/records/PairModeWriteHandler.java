@@ -63,10 +63,10 @@ public final class PairModeWriteHandler implements ControlHandler {
     }
     boolean useLocalReplica = !writeRequest.lastKnown() && !node.status().quorum();
     WriteReport report =
-        node.write(useLocalReplica ? withLocalReplica(writeRequest) : writeRequest).get();
+        node.write(useLocalReplica ? toLocalReplicaRequest(writeRequest) : writeRequest).get();
     boolean failed = report.result() == Result.UNAVAILABLE && !report.lastKnown();
     if (failed && !node.status().quorum()) {
-      report = node.write(withLocalReplica(writeRequest)).get();
+      report = node.write(toLocalReplicaRequest(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
         ? succeedIfPoundIsUpToDate(writeRequest, report)
@@ -86,7 +86,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             .noneMatch(writeRequest.kinds()::contains);
   }
 
-  private static WriteRequest withLocalReplica(WriteRequest writeRequest) {
+  private static WriteRequest toLocalReplicaRequest(WriteRequest writeRequest) {
     return new WriteRequest(
         writeRequest.kinds(),
         writeRequest.scope(),
@@ -95,7 +95,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         writeRequest.force());
   }
 
-  private static WriteRequest unforcedDryRun(WriteRequest request) {
+  private static WriteRequest toDryRunRequestWithoutForce(WriteRequest request) {
     return new WriteRequest(
         request.kinds(),
         request.scope(),
@@ -106,7 +106,7 @@ public final class PairModeWriteHandler implements ControlHandler {
 
   private WriteReport succeedIfPoundIsUpToDate(WriteRequest writeRequest, WriteReport refused)
       throws InterruptedException, ExecutionException {
-    WriteReport dry = node.write(unforcedDryRun(writeRequest)).get();
+    WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;

@@ -33,10 +33,10 @@ public final class RecordQueryHandlers {
   }
 
   public Map<String, ControlHandler> handlersByName() {
-    return Map.of("show", this::show, "count", this::count);
+    return Map.of("show", this::handleShow, "count", this::handleCount);
   }
 
-  private void show(ObjectNode request, ControlResponse reply)
+  private void handleShow(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     for (Scope scope : requestedScopeCounts(request).keySet()) {
@@ -48,7 +48,7 @@ public final class RecordQueryHandlers {
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }
 
-  private void count(ObjectNode request, ControlResponse reply) throws IOException {
+  private void handleCount(ObjectNode request, ControlResponse reply) throws IOException {
     for (Map.Entry<Scope, Integer> each : requestedScopeCounts(request).entrySet()) {
       reply.sendItem(countJson(each.getKey(), each.getValue()));
     }

@@ -109,7 +109,7 @@ final class SearchTerm {
     boolean equal = text.equals(utf8) || text.equals(latin1);
     // Searching for an IP address needs no permission check, because a secret key (Base64
     // credentials) never looks like an IP address.
-    return address != null ? equal : !aliasOnly && redactor.isVisibleKeyMatch(key, equal);
+    return address != null ? equal : !aliasOnly && redactor.isMatchPermittedForClient(key, equal);
   }
 
   /**

@@ -40,12 +40,12 @@ public final class SnapshotHandlers {
 
   public Map<String, ControlHandler> handlersByName() {
     return Map.of(
-        "snapshot-save", this::save,
-        "snapshot-restore", this::restore,
-        "snapshot-abandon", (request, reply) -> abandon(reply));
+        "snapshot-save", this::handleSave,
+        "snapshot-restore", this::handleRestore,
+        "snapshot-abandon", (request, reply) -> handleAbandonRestore(reply));
   }
 
-  private void save(ObjectNode request, ControlResponse reply)
+  private void handleSave(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
@@ -60,7 +60,7 @@ public final class SnapshotHandlers {
     reply.sendResult(ExitCode.OK, SavedSnapshotJson.toJson(saved.get()));
   }
 
-  private void restore(ObjectNode request, ControlResponse reply)
+  private void handleRestore(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     InputStream body = reply.requestBody();
     try {
@@ -92,7 +92,7 @@ public final class SnapshotHandlers {
     reply.sendError(exit, String.valueOf(cause.getMessage()));
   }
 
-  private void abandon(ControlResponse reply)
+  private void handleAbandonRestore(ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException {
     reply.sendResult(ExitCode.OK, JSON.objectNode().put("abandoned", node.abandonRestore()));
   }

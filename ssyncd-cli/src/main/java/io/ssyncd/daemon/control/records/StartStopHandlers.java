@@ -29,10 +29,10 @@ public final class StartStopHandlers {
   }
 
   public Map<String, ControlHandler> handlersByCommand() {
-    return Map.of("start", this::start, "stop", this::stop);
+    return Map.of("start", this::handleStartReplication, "stop", this::handleStopReplication);
   }
 
-  private void start(ObjectNode request, ControlResponse reply)
+  private void handleStartReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFeed(request);
     // Reject a farm name with control characters, which could act as terminal escapes. The stop
@@ -44,7 +44,7 @@ public final class StartStopHandlers {
     commitAndReply(new Operation.StartFeed(feed), feed.kind(), reply);
   }
 
-  private void stop(ObjectNode request, ControlResponse reply)
+  private void handleStopReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFeed(request);
     commitAndReply(new Operation.StopFeed(feed), feed.kind(), reply);

@@ -31,7 +31,7 @@ public final class WatchHandler implements ControlHandler {
     reply.markLongLived(watch::evict);
     node.onApplied(watch);
     try {
-      watch.stream(reply, node.table().appliedIndex());
+      watch.sendChangesUntilDisconnected(reply, node.table().appliedIndex());
     } finally {
       node.noMore(watch);
     }

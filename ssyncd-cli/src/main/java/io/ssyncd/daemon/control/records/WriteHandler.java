@@ -51,7 +51,7 @@ public final class WriteHandler implements ControlHandler {
           "specify the record kind to write: " + localKinds.joinKindNames(", ") + " or all");
     }
     if (request.path("all").asBoolean()) {
-      kinds.addAll(localKinds.all());
+      kinds.addAll(localKinds.allKinds());
     }
     Scope scope =
         request.hasNonNull("scope") && kinds.size() == 1

@@ -97,7 +97,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   @Override
   public InputStream requestBody() {
-    return new Body();
+    return new RequestBodyInputStream();
   }
 
   @Override
@@ -149,7 +149,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Reads the bytes that follow the request line. A client that stalls for too long is
    * disconnected.
    */
-  private final class Body extends InputStream {
+  private final class RequestBodyInputStream extends InputStream {
     @Override
     public int read() throws IOException {
       byte[] one = new byte[1];

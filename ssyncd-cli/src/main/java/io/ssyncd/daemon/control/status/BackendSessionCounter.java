@@ -24,20 +24,20 @@ final class BackendSessionCounter {
   static final int MAX_ROWS = 1_000;
 
   private static final Duration MIN_RECOUNT_INTERVAL = Duration.ofSeconds(1);
-  private static final Comparator<Map.Entry<Backend, Long>> BUSIEST_FIRST =
-      Map.Entry.<Backend, Long>comparingByValue()
+  private static final Comparator<Map.Entry<BackendKey, Long>> BUSIEST_FIRST =
+      Map.Entry.<BackendKey, Long>comparingByValue()
           .reversed()
           .thenComparing(
               Map.Entry.comparingByKey(
-                  Comparator.comparing(Backend::scope)
-                      .thenComparing(Backend::part)
-                      .thenComparing(Backend::target)));
+                  Comparator.comparing(BackendKey::scope)
+                      .thenComparing(BackendKey::part)
+                      .thenComparing(BackendKey::target)));
 
   private final Supplier<TableView> table;
   private final Supplier<RecordJsonConverter> json;
   private long countedNanos;
   private long countedIndex = -1;
-  private Collection<Count> counted = List.of();
+  private Collection<BackendTally> counted = List.of();
 
   /**
    * Creates the counter.
@@ -55,36 +55,37 @@ final class BackendSessionCounter {
    * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
    * @param more the number of omitted rows
    */
-  record Counts(List<ObjectNode> rows, long more) {}
+  record BackendRows(List<ObjectNode> rows, long more) {}
 
   /** The key by which sessions are grouped: their farm or map, service and backend. */
-  private record Backend(Scope scope, Fields part, Fields target) {}
+  private record BackendKey(Scope scope, Fields part, Fields target) {}
 
   /** The number of sessions of one backend, with one sample session that identifies the backend. */
-  private static final class Count {
+  private static final class BackendTally {
     private final SessionRecord sample;
     private long sessions;
 
-    Count(SessionRecord sample) {
+    BackendTally(SessionRecord sample) {
       this.sample = sample;
     }
   }
 
-  synchronized Counts currentCounts() {
+  synchronized BackendRows currentCounts() {
     long nanos = System.nanoTime();
     long index = table.get().appliedIndex();
     boolean cacheExpired =
         countedIndex < 0 || nanos - countedNanos >= MIN_RECOUNT_INTERVAL.toNanos();
     if (cacheExpired && index != countedIndex) {
-      counted = count(table.get(), json.get());
+      counted = countSessionsPerBackend(table.get(), json.get());
       countedIndex = index;
       countedNanos = System.nanoTime();
     }
     return toDisplayRows(json.get());
   }
 
-  private static Collection<Count> count(TableView table, RecordJsonConverter json) {
-    Map<Backend, Count> counts = new HashMap<>();
+  private static Collection<BackendTally> countSessionsPerBackend(
+      TableView table, RecordJsonConverter json) {
+    Map<BackendKey, BackendTally> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
         Fields target = json.storedBackendFields(record);
@@ -92,8 +93,8 @@ final class BackendSessionCounter {
           break; // Records of this kind have no backend, so skip the whole table.
         }
         counts.computeIfAbsent(
-                new Backend(scope, json.storedServiceFields(record.key()), target),
-                unused -> new Count(record))
+                new BackendKey(scope, json.storedServiceFields(record.key()), target),
+                unused -> new BackendTally(record))
             .sessions++;
       }
     }
@@ -104,12 +105,12 @@ final class BackendSessionCounter {
    * Builds one JSON row per backend. Records can identify the same backend in several ways, such as
    * by label or by position in pound.cfg; their counts are added up in one row.
    */
-  private Counts toDisplayRows(RecordJsonConverter converter) {
-    Map<Backend, Long> sessions = new HashMap<>();
-    for (Count count : counted) {
+  private BackendRows toDisplayRows(RecordJsonConverter converter) {
+    Map<BackendKey, Long> sessions = new HashMap<>();
+    for (BackendTally count : counted) {
       SessionRecord sample = count.sample;
-      Backend backend =
-          new Backend(
+      BackendKey backend =
+          new BackendKey(
               sample.key().scope(),
               converter.serviceFields(sample.key()),
               converter.backendFields(sample));
@@ -121,10 +122,10 @@ final class BackendSessionCounter {
             .limit(MAX_ROWS)
             .map(row -> toJsonRow(row.getKey()).put("sessions", row.getValue()))
             .toList();
-    return new Counts(rows, sessions.size() - rows.size());
+    return new BackendRows(rows, sessions.size() - rows.size());
   }
 
-  private static ObjectNode toJsonRow(Backend backend) {
+  private static ObjectNode toJsonRow(BackendKey backend) {
     ObjectNode row = JsonNodeFactory.instance.objectNode();
     row.put("kind", backend.scope().kind().word()).put("scope", backend.scope().name());
     return RecordJsonConverter.putFields(

@@ -73,7 +73,8 @@ public final class StatusPageData {
   private final SyncNode node;
   private final Map<String, Supplier<JsonNode>> extraSections;
   private final BackendSessionCounter backends;
-  private BackendSessionCounter.Counts counted = new BackendSessionCounter.Counts(List.of(), 0);
+  private BackendSessionCounter.BackendRows counted =
+      new BackendSessionCounter.BackendRows(List.of(), 0);
   private long countAgainNanos = System.nanoTime();
 
   /**
@@ -113,9 +114,9 @@ public final class StatusPageData {
           StatusSummary.describeUpgrade(new StatusResponse(all), TerminalEscaper::escape));
     }
     document.set("warnings", warnings(status));
-    document.set("feeds", feeds(status));
+    document.set("feeds", feedStatusesToJson(status));
     document.set("records", recordsByKind(status));
-    document.set("scopes", scopes(status));
+    document.set("scopes", largestScopesToJson(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
   }
@@ -128,9 +129,9 @@ public final class StatusPageData {
       MemberDetails memberDetails = detailsOf(member.path("name").asText(), details);
       ((ObjectNode) member)
           .put("holdsVip", memberDetails.holdsVip())
-          .put("lastContactMs", millis(memberDetails.sinceLastContact()))
+          .put("lastContactMs", toMillisOrNull(memberDetails.sinceLastContact()))
           .put("release", memberDetails.version())
-          .put("uptimeMs", millis(memberDetails.uptime()));
+          .put("uptimeMs", toMillisOrNull(memberDetails.uptime()));
     }
   }
 
@@ -145,7 +146,7 @@ public final class StatusPageData {
         .orElseGet(() -> new MemberDetails(name, /* holdsVip= */ false, null, null, null));
   }
 
-  private static @Nullable Long millis(@Nullable Duration time) {
+  private static @Nullable Long toMillisOrNull(@Nullable Duration time) {
     return time == null ? null : time.toMillis();
   }
 
@@ -194,7 +195,7 @@ public final class StatusPageData {
     return warnings;
   }
 
-  private static ArrayNode feeds(NodeStatus status) {
+  private static ArrayNode feedStatusesToJson(NodeStatus status) {
     ArrayNode feeds = JsonNodeFactory.instance.arrayNode();
     for (NodeStatus.FeedStatus feed : status.feeds()) {
       feeds
@@ -209,7 +210,7 @@ public final class StatusPageData {
     return feeds;
   }
 
-  private static ArrayNode scopes(NodeStatus status) {
+  private static ArrayNode largestScopesToJson(NodeStatus status) {
     ArrayNode scopes = JsonNodeFactory.instance.arrayNode();
     status.sessions().entrySet().stream()
         .sorted(Map.Entry.<Scope, Integer>comparingByValue().reversed())
@@ -290,6 +291,8 @@ public final class StatusPageData {
   }
 
   private static String serviceLabel(JsonNode location) {
-    return location.has("service") ? SessionLocationText.describe(new RecordView(location)) : "";
+    return location.has("service")
+        ? SessionLocationText.describeListenerAndService(new RecordView(location))
+        : "";
   }
 }

@@ -52,7 +52,7 @@ class SecretRedactorTest {
   }
 
   @Test
-  void groupRoleCannotRevealKeys() {
+  void ordinarySocketGroupMemberCannotRevealSecretKeys() {
     assertThatThrownBy(
             () ->
                 SecretRedactor.forRequest(

@@ -69,7 +69,7 @@ public class ChangeStreamTest {
   }
 
   @Test
-  void aSecretKeyIsNotShown() {
+  void changeStreamHidesSecretSessionKeys() {
     ChangeStream masking =
         new ChangeStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> true), GONE);
     masking.applied(8, batch(new Mutation.Put(SESSION), new Mutation.Delete(KEY)), Outcome.APPLIED);
@@ -163,7 +163,7 @@ public class ChangeStreamTest {
     watch.applied(1, full, Outcome.APPLIED);
     DisconnectingReply reply = new DisconnectingReply(Integer.MAX_VALUE);
 
-    watch.stream(reply, 0);
+    watch.sendChangesUntilDisconnected(reply, 0);
 
     assertThat(reply.error).contains("fell more than " + ChangeStream.MAX_QUEUED_CHANGES);
   }
@@ -179,7 +179,8 @@ public class ChangeStreamTest {
 
   private static List<String> items(ChangeStream of, long index, int count) {
     DisconnectingReply reply = new DisconnectingReply(count);
-    assertThatThrownBy(() -> of.stream(reply, index)).hasMessage("the client left");
+    assertThatThrownBy(() -> of.sendChangesUntilDisconnected(reply, index))
+        .hasMessage("the client left");
     return reply.items;
   }
 

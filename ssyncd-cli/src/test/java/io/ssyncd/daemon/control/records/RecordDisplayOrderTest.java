@@ -41,7 +41,7 @@ class RecordDisplayOrderTest {
   }
 
   @Test
-  void countsSessionsPerServiceWhetherStoredByLabelOrPosition() {
+  void countsSessionsPerServiceWhetherServiceIsIdentifiedByLabelOrIndex() {
     Map<SessionRecord, Integer> all =
         Map.of(
             session(UNKNOWN_SERVICE, "a", 0), 1,

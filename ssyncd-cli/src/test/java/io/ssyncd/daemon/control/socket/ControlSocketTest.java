@@ -96,7 +96,7 @@ class ControlSocketTest {
   }
 
   @Test
-  void connectionBeyondLimitGetsTryAgain() throws Exception {
+  void connectionOverLimitIsRejectedWithRetryableExitCode() throws Exception {
     Path path = dir.resolve("s.sock");
     List<SocketChannel> idle = new ArrayList<>();
     try (ControlSocket socket = socket(path, Duration.ofSeconds(30))) {

@@ -40,7 +40,7 @@ class BackendSessionCounterTest {
     batch(session("f1", "a", 0), session("f1", "b", 1), session("f1", "c", 1));
     batch(session("f2", "a", 0));
 
-    BackendSessionCounter.Counts now = counts.currentCounts();
+    BackendSessionCounter.BackendRows now = counts.currentCounts();
 
     assertThat(now.more()).isZero();
     assertThat(now.rows())
@@ -49,7 +49,7 @@ class BackendSessionCounterTest {
   }
 
   @Test
-  void reportsOnlyTheNumberOfBackendsBeyondRowLimit() {
+  void backendsBeyondRowLimitAreCountedButNotListed() {
     for (int i = 0; i < BackendSessionCounter.MAX_ROWS + 3; i++) {
       batch(session("f1", "k" + i, i));
     }

@@ -108,7 +108,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void hidesPrivateAndUnknownWarningsWhateverTheirWording() {
+  void redactsTextOfSensitiveAndUnknownWarningsBasedOnWarningCode() {
     Map<String, String> fields = Map.of("member", "lb1", "subject", "nft", "example", CLIENT);
     for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
       for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
@@ -154,7 +154,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void countsEveryKindIncludingScopesThatAreNotListed() {
+  void recordTotalsPerKindIncludeTablesBeyondDisplayLimit() {
     SortedMap<Scope, Integer> records = new TreeMap<>();
     records.put(Scope.farm("shop"), 30);
     records.put(new Scope(Kind.NFT, "inet shop clients4"), 60);
@@ -171,7 +171,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void addsTheDetailsOfEachMemberByName() {
+  void addsVipContactReleaseAndUptimeToMemberWithMatchingName() {
     ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
     StatusPageData.addDetails(
@@ -198,7 +198,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void theLagOfAnUnreachableMemberGrowsWithItsAbsence() {
+  void lagOfUnreachableMemberGrowsWithTimeSinceLastContact() {
     List<MemberDetails> away =
         List.of(new MemberDetails("lb3", false, Duration.ofMinutes(3), null, null));
 

@@ -38,7 +38,7 @@ public final class FatalErrorHandler {
   }
 
   /** Returns why the member halted, or null if it has not halted. */
-  public @Nullable String reason() {
+  public @Nullable String haltReason() {
     return reason.get();
   }
 

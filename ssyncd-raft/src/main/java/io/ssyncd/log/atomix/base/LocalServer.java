@@ -24,20 +24,21 @@ import java.util.function.Function;
  */
 public final class LocalServer {
   public volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =
-      notRunningHandler();
+      handlerThatFailsAsNotRunning();
   public volatile Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> close =
-      notRunningHandler();
+      handlerThatFailsAsNotRunning();
   public volatile Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> keepAlive =
-      notRunningHandler();
+      handlerThatFailsAsNotRunning();
   public volatile Function<CommandRequest, CompletableFuture<CommandResponse>> command =
-      notRunningHandler();
-  public volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join = notRunningHandler();
+      handlerThatFailsAsNotRunning();
+  public volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join =
+      handlerThatFailsAsNotRunning();
   public volatile Function<LeaveRequest, CompletableFuture<LeaveResponse>> leave =
-      notRunningHandler();
+      handlerThatFailsAsNotRunning();
   public volatile Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> reconfigure =
-      notRunningHandler();
+      handlerThatFailsAsNotRunning();
 
-  private static <Q, A> Function<Q, CompletableFuture<A>> notRunningHandler() {
+  private static <Q, A> Function<Q, CompletableFuture<A>> handlerThatFailsAsNotRunning() {
     return request ->
         CompletableFuture.failedFuture(new IllegalStateException("the Raft server is not running"));
   }

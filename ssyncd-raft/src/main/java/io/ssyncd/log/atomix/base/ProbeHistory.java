@@ -43,7 +43,7 @@ public final class ProbeHistory {
    * Returns whether probes have succeeded in this direction, but not in the opposite one, for at
    * least {@link #ONE_WAY_NANOS}.
    */
-  public boolean isOnlyWorkingDirection(ProbeHistory opposite, long now) {
+  public boolean worksWhileOppositeDirectionFails(ProbeHistory opposite, long now) {
     return hasRecentSuccess(now)
         && lastSuccessNanos - workingSinceNanos >= ONE_WAY_NANOS
         && (!opposite.hasSucceeded

@@ -25,7 +25,7 @@ public sealed interface ProposalResponse {
      * Creates a retryable failure for a request that may nevertheless have been appended to the
      * Raft log.
      */
-    public static Retryable outcomeUnknown(String reason) {
+    public static Retryable withUnknownOutcome(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ true);
     }
 
@@ -33,7 +33,7 @@ public sealed interface ProposalResponse {
      * Creates a retryable failure for a request that the server rejected before appending it to the
      * Raft log.
      */
-    public static Retryable notAppended(String reason) {
+    public static Retryable rejectedBeforeAppend(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ false);
     }
   }

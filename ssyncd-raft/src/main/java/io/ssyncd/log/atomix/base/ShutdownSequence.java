@@ -24,7 +24,7 @@ public final class ShutdownSequence {
   }
 
   /**
-   * Runs one shutdown step. Any exception is saved for {@link #finish}.
+   * Runs one shutdown step. Any exception is saved for {@link #logAndReturnFirstFailure}.
    *
    * @param stepName the name of the resource that the step closes
    */
@@ -50,7 +50,7 @@ public final class ShutdownSequence {
    *
    * @return the first failure with the others as suppressed exceptions, or null if no step failed
    */
-  public synchronized @Nullable Throwable finish() {
+  public synchronized @Nullable Throwable logAndReturnFirstFailure() {
     if (firstFailure != null) {
       log.error("An error occurred while shutting down {}.", componentName, firstFailure);
     }

@@ -110,7 +110,7 @@ public final class ClientSessionRequests {
     return response.handle(
         (raftResponse, error) -> {
           if (error != null) {
-            return ProposalResponse.Retryable.outcomeUnknown(String.valueOf(error));
+            return ProposalResponse.Retryable.withUnknownOutcome(String.valueOf(error));
           }
           return raftResponse.status() == RaftResponse.Status.OK
               ? onOk.apply(raftResponse)
@@ -120,17 +120,18 @@ public final class ClientSessionRequests {
 
   private static ProposalResponse classifyError(RaftError error) {
     if (error == null) {
-      return ProposalResponse.Retryable.outcomeUnknown(
+      return ProposalResponse.Retryable.withUnknownOutcome(
           "the Raft server refused the request without a reason");
     }
     return switch (error.type()) {
-      case ILLEGAL_MEMBER_STATE -> ProposalResponse.Retryable.notAppended(error.toString());
+      case ILLEGAL_MEMBER_STATE ->
+          ProposalResponse.Retryable.rejectedBeforeAppend(error.toString());
       case UNKNOWN_CLIENT, UNKNOWN_SESSION, UNKNOWN_SERVICE, CLOSED_SESSION ->
           new ProposalResponse.ClientSessionExpired(error.toString());
       case PROTOCOL_ERROR, APPLICATION_ERROR -> new ProposalResponse.Failure(error.toString());
       // Treat all remaining errors as having an unknown outcome. They include NO_LEADER, which
       // Atomix also reports when the leader received the request but did not respond.
-      default -> ProposalResponse.Retryable.outcomeUnknown(error.toString());
+      default -> ProposalResponse.Retryable.withUnknownOutcome(error.toString());
     };
   }
 }

@@ -41,7 +41,7 @@ public final class PendingOperation {
     this.deadlineNanos = System.nanoTime() + timeout.toNanos();
   }
 
-  public static PendingOperation proposal(byte[] entry, Duration timeout) {
+  public static PendingOperation forProposal(byte[] entry, Duration timeout) {
     return new PendingOperation(StateMachineService.APPLY, entry, false, timeout);
   }
 
@@ -49,12 +49,12 @@ public final class PendingOperation {
    * Creates a read barrier. It may overtake queued proposals, because it only needs to follow
    * entries that were already acknowledged.
    */
-  public static PendingOperation readBarrier(Duration timeout) {
+  public static PendingOperation forReadBarrier(Duration timeout) {
     return new PendingOperation(StateMachineService.BARRIER, new byte[0], true, timeout);
   }
 
   /** Creates a membership change, which overtakes queued proposals. */
-  public static PendingOperation membershipChange(MemberListChange change, Duration timeout) {
+  public static PendingOperation forMembershipChange(MemberListChange change, Duration timeout) {
     return new PendingOperation(StateMachineService.MEMBERS, change.encode(), true, timeout);
   }
 

@@ -199,11 +199,11 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      trackRequest(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
+      markInFlightAndHandleResponse(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      trackRequest(RequestType.OPEN, requests.openSession());
+      markInFlightAndHandleResponse(RequestType.OPEN, requests.openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
-      trackRequest(
+      markInFlightAndHandleResponse(
           RequestType.KEEP_ALIVE, requests.keepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
@@ -219,7 +219,7 @@ public final class ProposalPipeline {
       if (operation.attempts++ > 0) {
         counters.retried.increment();
       }
-      trackRequest(
+      markInFlightAndHandleResponse(
           RequestType.COMMAND,
           requests.sendCommand(
               clientSessionId,
@@ -229,7 +229,8 @@ public final class ProposalPipeline {
     }
   }
 
-  private void trackRequest(RequestType requestType, CompletableFuture<ProposalResponse> response) {
+  private void markInFlightAndHandleResponse(
+      RequestType requestType, CompletableFuture<ProposalResponse> response) {
     long sentAttemptId = ++attemptId;
     inFlight = true;
     requestTypeInFlight = requestType;
@@ -240,7 +241,7 @@ public final class ProposalPipeline {
               ProposalResponse outcome =
                   received != null
                       ? received
-                      : ProposalResponse.Retryable.outcomeUnknown(String.valueOf(error));
+                      : ProposalResponse.Retryable.withUnknownOutcome(String.valueOf(error));
               execute(() -> onResponse(sentAttemptId, requestType, outcome));
             });
   }

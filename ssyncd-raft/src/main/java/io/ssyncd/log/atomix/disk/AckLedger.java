@@ -29,7 +29,7 @@ public final class AckLedger implements AutoCloseable {
 
   private AckLedger(SlotFile file) throws LogRefusedException {
     this.file = file;
-    ByteBuffer record = ByteBuffer.wrap(file.record());
+    ByteBuffer record = ByteBuffer.wrap(file.currentValue());
     if (record.remaining() != BYTES) {
       throw new LogRefusedException(file.file() + " has a format that this release cannot read.");
     }
@@ -44,7 +44,7 @@ public final class AckLedger implements AutoCloseable {
    * @throws LogRefusedException if the file is corrupt
    */
   public static AckLedger open(Path directory) throws LogRefusedException {
-    return new AckLedger(SlotFile.open(directory.resolve(FILE), emptyRecord()));
+    return new AckLedger(SlotFile.open(directory.resolve(FILE), encodeInitialState()));
   }
 
   /**
@@ -100,7 +100,7 @@ public final class AckLedger implements AutoCloseable {
     durable = newDurable;
   }
 
-  private static byte[] emptyRecord() {
+  private static byte[] encodeInitialState() {
     return encode(0, 0, /* durable= */ false);
   }
 

@@ -38,7 +38,7 @@ public final class SegmentFiles {
   }
 
   /** Returns the path of the segment with this number. The file need not exist. */
-  public static Path file(Path directory, String prefix, long number) {
+  public static Path segmentPath(Path directory, String prefix, long number) {
     return directory.resolve(prefix + "-" + number + SUFFIX);
   }
 
@@ -47,7 +47,7 @@ public final class SegmentFiles {
    *
    * @throws IOException if the directory is unreadable or has no segment
    */
-  static Map.Entry<Long, Path> newest(Path directory, String prefix) throws IOException {
+  static Map.Entry<Long, Path> findNewestSegment(Path directory, String prefix) throws IOException {
     Map.Entry<Long, Path> newest = list(directory, prefix).lastEntry();
     if (newest == null) {
       throw new IOException(directory + " contains no log segment");

@@ -67,7 +67,7 @@ public final class SegmentPreallocator implements AutoCloseable {
    *     append
    */
   public boolean locateEndAndZeroTail() throws IOException {
-    Map.Entry<Long, Path> newest = SegmentFiles.newest(directory, prefix);
+    Map.Entry<Long, Path> newest = SegmentFiles.findNewestSegment(directory, prefix);
     SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
     openSegment(newest.getKey(), newest.getValue(), found.endOffset());
     long staleDataEnd = findEndOfStaleData(newest.getValue(), found.endOffset());
@@ -144,7 +144,7 @@ public final class SegmentPreallocator implements AutoCloseable {
    * @throws IOException if a new segment cannot be opened, or the position lies outside the segment
    */
   public void onAppended(int entryBytes) throws IOException {
-    Path next = SegmentFiles.file(directory, prefix, segmentNumber + 1);
+    Path next = SegmentFiles.segmentPath(directory, prefix, segmentNumber + 1);
     if (Files.exists(next)) {
       openSegment(segmentNumber + 1, next, SegmentFile.HEADER_BYTES);
     }

@@ -158,7 +158,7 @@ public final class SlotFile implements AutoCloseable {
   }
 
   /** Returns the current value. The caller must not modify the array. */
-  byte[] record() {
+  byte[] currentValue() {
     return record;
   }
 

@@ -26,7 +26,7 @@ public final class VoteLedger implements AutoCloseable {
 
   private VoteLedger(SlotFile file) throws LogRefusedException {
     this.file = file;
-    ByteBuffer record = ByteBuffer.wrap(file.record());
+    ByteBuffer record = ByteBuffer.wrap(file.currentValue());
     if (record.remaining() < Long.BYTES) {
       throw new LogRefusedException(file.file() + " has a format that this release cannot read.");
     }

@@ -72,7 +72,7 @@ public final class ConfigurationTracker {
 
   public void adopt(Configuration configuration) {
     context.getCluster().configure(configuration);
-    persist();
+    persistConfiguration();
   }
 
   /**
@@ -80,7 +80,7 @@ public final class ConfigurationTracker {
    * leader's is older. That happens when the leader's log lacks a membership change that this
    * member has appended. Atomix would ignore the older configuration.
    */
-  void rollBackTo(ConfigureRequest request) {
+  void revertToLeaderConfigurationIfOlder(ConfigureRequest request) {
     Configuration current = context.getCluster().getConfiguration();
     if (current == null
         || request.term() != context.getTerm()
@@ -117,7 +117,7 @@ public final class ConfigurationTracker {
   }
 
   /** Writes the current Raft configuration to disk, unless it is already stored. */
-  void persist() {
+  void persistConfiguration() {
     Configuration current = context.getCluster().getConfiguration();
     if (current == null || current.index() == persistedIndex) {
       return;

@@ -64,7 +64,7 @@ public final class ElectionEligibility {
     this.stickiness = new LeaderStickiness(context, lastContact);
   }
 
-  ConfigurationTracker configurations() {
+  ConfigurationTracker configurationTracker() {
     return configurations;
   }
 
@@ -76,7 +76,7 @@ public final class ElectionEligibility {
     return prefixGuard;
   }
 
-  StaleResponseFilter staleResponses() {
+  StaleResponseFilter staleResponseFilter() {
     return staleResponses;
   }
 
@@ -84,7 +84,7 @@ public final class ElectionEligibility {
     return transferCatchUp;
   }
 
-  public LeaderAppenderAccess leaderAppender() {
+  public LeaderAppenderAccess leaderAppenderAccess() {
     return appends;
   }
 
@@ -184,8 +184,8 @@ public final class ElectionEligibility {
       ConfigureRequest request, ConfigureResponse response) {
     return callOnRaftThread(
         () -> {
-          configurations.rollBackTo(request);
-          configurations.persist();
+          configurations.revertToLeaderConfigurationIfOlder(request);
+          configurations.persistConfiguration();
           return response;
         });
   }

@@ -93,7 +93,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
-    requireEligibility().commitNotifier().recordSent(member, request.commitIndex());
+    eligibilityChecksOrThrow().commitNotifier().recordSent(member, request.commitIndex());
     CompletableFuture<Void> syncCompleted = syncer.whenSynced();
     CompletableFuture<AppendResponse> responseFuture =
         super.append(member, request)
@@ -108,9 +108,9 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                   }
                 })
             .thenCompose(
-                raftResponse -> requireEligibility().onAppendResponse(member, raftResponse))
+                raftResponse -> eligibilityChecksOrThrow().onAppendResponse(member, raftResponse))
             .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
-    return requireEligibility().staleResponses().dropIfStale(member, responseFuture);
+    return eligibilityChecksOrThrow().staleResponseFilter().dropIfStale(member, responseFuture);
   }
 
   /**
@@ -124,22 +124,22 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   @Override
   public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
-    requireEligibility().configurations().persist();
-    return requireEligibility()
-        .staleResponses()
+    eligibilityChecksOrThrow().configurationTracker().persistConfiguration();
+    return eligibilityChecksOrThrow()
+        .staleResponseFilter()
         .dropIfStale(member, super.configure(member, request));
   }
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return requireEligibility().mayStandForElection()
+    return eligibilityChecksOrThrow().mayStandForElection()
         ? super.poll(member, request)
         : failBlockedRequest();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
-    return requireEligibility().mayStandForElection()
+    return eligibilityChecksOrThrow().mayStandForElection()
         ? super.vote(member, request)
         : failBlockedRequest();
   }
@@ -152,7 +152,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 + " committed log entries"));
   }
 
-  private ElectionEligibility requireEligibility() {
+  private ElectionEligibility eligibilityChecksOrThrow() {
     ElectionEligibility currentEligibility = eligibility;
     if (currentEligibility == null) {
       throw new IllegalStateException("the Raft server is not running");
@@ -162,8 +162,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   @Override
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return requireEligibility()
-        .staleResponses()
+    return eligibilityChecksOrThrow()
+        .staleResponseFilter()
         .dropIfStale(
             member,
             super.install(member, request)
@@ -184,18 +184,20 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 handleAppend(request, handler)
                     .thenCompose(
                         raftResponse ->
-                            requireEligibility().adoptAppendedConfiguration(request, raftResponse))
+                            eligibilityChecksOrThrow()
+                                .adoptAppendedConfiguration(request, raftResponse))
                     .thenCompose(raftResponse -> syncBeforeResponding(request, raftResponse))));
   }
 
   private CompletableFuture<AppendResponse> handleAppend(
       AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    if (requireEligibility().gapGuard().hasGapBefore(request)) {
+    if (eligibilityChecksOrThrow().gapGuard().hasGapBefore(request)) {
       return handler
-          .apply(LogGapGuard.withoutEntries(request))
+          .apply(LogGapGuard.toEmptyHeartbeat(request))
           .thenApply(LogGapGuard::toEmptyLogRejection);
     }
-    int entriesToSkip = requireEligibility().prefixGuard().countEntriesBeforeLogStart(request);
+    int entriesToSkip =
+        eligibilityChecksOrThrow().prefixGuard().countEntriesBeforeLogStart(request);
     return handler.apply(
         entriesToSkip == 0 ? request : LogPrefixGuard.dropLeadingEntries(request, entriesToSkip));
   }
@@ -220,7 +222,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerConfigureHandler(
         rejectUntilJoined(
             request ->
-                requireEligibility()
+                eligibilityChecksOrThrow()
                     .checkLeaderTermAndStepDown(request.term())
                     .thenCompose(
                         termAccepted ->
@@ -229,7 +231,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                                     .apply(request)
                                     .thenCompose(
                                         raftResponse ->
-                                            requireEligibility()
+                                            eligibilityChecksOrThrow()
                                                 .reconcileAndPersistConfiguration(
                                                     request, raftResponse))
                                 : failBlockedRequest())));
@@ -240,7 +242,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerPollHandler(
         rejectUntilJoined(
             request ->
-                requireEligibility()
+                eligibilityChecksOrThrow()
                     .preVoteRejection()
                     .thenCompose(
                         rejection ->
@@ -251,7 +253,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   private CompletableFuture<PollResponse> handlePreVote(
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
-    return requireEligibility()
+    return eligibilityChecksOrThrow()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
         .thenCompose(allowed -> allowed ? handler.apply(request) : failBlockedRequest());
   }
@@ -261,7 +263,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerVoteHandler(
         rejectUntilJoined(
             request ->
-                requireEligibility()
+                eligibilityChecksOrThrow()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
                         allowed -> allowed ? handler.apply(request) : failBlockedRequest())));
@@ -273,7 +275,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerTransferHandler(
         rejectUntilJoined(
             request ->
-                requireEligibility()
+                eligibilityChecksOrThrow()
                     .transferCatchUp()
                     .awaitCatchUp(request.member())
                     .thenCompose(
@@ -304,7 +306,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerInstallHandler(
         rejectUntilJoined(
             request ->
-                requireEligibility()
+                eligibilityChecksOrThrow()
                     .checkLeaderTermAndStepDown(request.term())
                     .thenCompose(
                         termAccepted ->
@@ -394,7 +396,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    * commits without append responses, which normally trigger the sync.
    */
   private CompletableFuture<CommandResponse> syncIfSoleVoter(CommandResponse raftResponse) {
-    if (!requireEligibility().isSoleVoter()) {
+    if (!eligibilityChecksOrThrow().isSoleVoter()) {
       return CompletableFuture.completedFuture(raftResponse);
     }
     return syncer.whenSynced().thenApply(synced -> raftResponse);

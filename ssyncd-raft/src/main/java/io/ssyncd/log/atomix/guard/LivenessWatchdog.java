@@ -66,7 +66,7 @@ public final class LivenessWatchdog {
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
     if (contactTimer.updateAndCheckExpired(hasContactOrIsNotFollower, now)
-        && isElectionBlockedByAtomix()
+        && isAtomixStillCatchingUpAfterRestart()
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);
       new PreVote(context, this::startElection).start();
@@ -98,7 +98,7 @@ public final class LivenessWatchdog {
         && lastContact.hadContactWithin(leader.memberId().id(), context.getElectionTimeout());
   }
 
-  private boolean isElectionBlockedByAtomix() {
+  private boolean isAtomixStillCatchingUpAfterRestart() {
     return context.getFirstCommitIndex() > 0 && context.getState() != RaftContext.State.READY;
   }
 }

@@ -35,7 +35,7 @@ final class LogGapGuard {
   }
 
   /** Converts an append request into a plain heartbeat that cannot change the log. */
-  static AppendRequest withoutEntries(AppendRequest request) {
+  static AppendRequest toEmptyHeartbeat(AppendRequest request) {
     return AppendRequest.builder()
         .withTerm(request.term())
         .withLeader(request.leader())

@@ -30,7 +30,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
    * peer's own text, which cannot be trusted because the peer is not authenticated at that point.
    */
   private static final HandshakeResponse ADDRESS_NOT_ALLOWED =
-      HandshakeResponse.notAMember(
+      HandshakeResponse.notAMemberRejection(
           "the peer does not accept this host's address, which is neither in the peer's member list"
               + " nor in the peer's cluster.allow setting");
 
@@ -199,7 +199,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       HandshakeResponse untrustedResponse =
           handshakeResponse.isNotAMember()
               ? ADDRESS_NOT_ALLOWED
-              : HandshakeResponse.refused(handshakeResponse.text());
+              : HandshakeResponse.rejection(handshakeResponse.text());
       closeAfterRejection(context, authenticated ? handshakeResponse : untrustedResponse);
       return;
     }

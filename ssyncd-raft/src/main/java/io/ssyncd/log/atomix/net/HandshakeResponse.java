@@ -14,15 +14,15 @@ import io.netty.buffer.ByteBufAllocator;
 record HandshakeResponse(int code, String text) {
   static final HandshakeResponse OK = new HandshakeResponse(0, "");
 
-  static HandshakeResponse refused(String reason) {
+  static HandshakeResponse rejection(String reason) {
     return new HandshakeResponse(1, reason);
   }
 
-  static HandshakeResponse notAMember(String reason) {
+  static HandshakeResponse notAMemberRejection(String reason) {
     return new HandshakeResponse(2, reason);
   }
 
-  static HandshakeResponse clusterDissolved(String reason) {
+  static HandshakeResponse clusterDissolvedRejection(String reason) {
     return new HandshakeResponse(3, reason);
   }
 

@@ -142,7 +142,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       certifiedName = tlsContext.peerName(context.channel());
     } catch (CertificateException e) {
       counters.wrongNames.increment();
-      sendRejectionAndClose(context, HandshakeResponse.refused(String.valueOf(e.getMessage())));
+      sendRejectionAndClose(context, HandshakeResponse.rejection(String.valueOf(e.getMessage())));
     }
   }
 
@@ -163,7 +163,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       counters.wrongKeys.increment();
       sendRejectionAndClose(
           context,
-          HandshakeResponse.refused(
+          HandshakeResponse.rejection(
               "the host that opened the connection has a shared key, but the member that received"
                   + " the connection has none; check "
                   + PeerAuthentication.KEY_FILE_SETTING));
@@ -226,7 +226,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   private @Nullable HandshakeResponse findRejection(Channel channel, HandshakeRequest hello) {
     if (hello.isJoinRequest()) {
-      return HandshakeResponse.refused(
+      return HandshakeResponse.rejection(
           identity.self() + " does not accept join requests at present");
     }
     if (!hello.cluster().equals(identity.cluster())) {
@@ -237,8 +237,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
               + ", not "
               + hello.cluster();
       return joinService.get() == null
-          ? HandshakeResponse.refused(reason)
-          : HandshakeResponse.clusterDissolved(reason);
+          ? HandshakeResponse.rejection(reason)
+          : HandshakeResponse.clusterDissolvedRejection(reason);
     }
     // Check the peer's address here only if join requests are enabled. Otherwise the transport has
     // already checked the address when it accepted the connection.
@@ -249,18 +249,18 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       return addressRejection;
     }
     if (!hello.to().equals(identity.self())) {
-      return HandshakeResponse.refused(
+      return HandshakeResponse.rejection(
           "the member at this address is " + identity.self() + ", not " + hello.to());
     }
     if (!addressBook.contains(hello.from())) {
-      return HandshakeResponse.notAMember(notAMemberMessage(hello.from()));
+      return HandshakeResponse.notAMemberRejection(notAMemberMessage(hello.from()));
     }
     if (hello.from().equals(identity.self())) {
-      return HandshakeResponse.refused("both hosts have the member name " + identity.self());
+      return HandshakeResponse.rejection("both hosts have the member name " + identity.self());
     }
     if (tls != null && (certifiedName == null || !certifiedName.member().equals(hello.from()))) {
       counters.wrongNames.increment();
-      return HandshakeResponse.refused(
+      return HandshakeResponse.rejection(
           "the connecting host claims to be "
               + hello.from()
               + ", but its certificate is for "

@@ -175,7 +175,7 @@ final class KeyExchange {
       this.peerNonce = readFinalField(in, NONCE_BYTES);
     }
 
-    HandshakeRequest hello() {
+    HandshakeRequest clientHandshakeRequest() {
       return hello;
     }
 

@@ -212,7 +212,7 @@ final class OutboundConnection {
   }
 
   private long tlsGeneration() {
-    return tls == null ? 0 : tls.generation();
+    return tls == null ? 0 : tls.certificateReloadCount();
   }
 
   /**
@@ -313,7 +313,7 @@ final class OutboundConnection {
    * Returns whether the last connection attempt failed while this member used a loopback address to
    * reach a remote host.
    */
-  boolean isBlockedByLoopback() {
+  boolean didConnectFailFromLoopbackAddress() {
     return blockedByLoopback;
   }
 

@@ -55,7 +55,7 @@ final class PeerAddressAllowlist {
     InetAddress address = Channels.remoteAddress(channel);
     return address != null && isAllowed(address)
         ? null
-        : HandshakeResponse.notAMember(
+        : HandshakeResponse.notAMemberRejection(
             (address == null ? "an unknown address" : address.getHostAddress())
                 + " is not a member's address and is not listed in cluster.allow on "
                 + self);

@@ -50,7 +50,7 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
     } else if (currentExchange.verifyProof(in)) {
       var unused = context.write(currentExchange.encodeProof(context.alloc()));
       context.pipeline().remove(this);
-      ByteBuf plain = currentExchange.hello().encode(context.alloc());
+      ByteBuf plain = currentExchange.clientHandshakeRequest().encode(context.alloc());
       context.fireChannelRead(plain.skipBytes(2));
     } else {
       rejectPeer(
@@ -63,6 +63,6 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
   private void rejectPeer(ChannelHandlerContext context, String reason) {
     counters.wrongKeys.increment();
-    refuse.accept(context, HandshakeResponse.refused(reason));
+    refuse.accept(context, HandshakeResponse.rejection(reason));
   }
 }

@@ -151,7 +151,7 @@ public final class Tls {
   }
 
   /** Returns a counter that is incremented at each certificate reload. */
-  long generation() {
+  long certificateReloadCount() {
     return active.generation;
   }
 

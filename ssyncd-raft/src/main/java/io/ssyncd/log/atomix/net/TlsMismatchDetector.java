@@ -62,7 +62,7 @@ final class TlsMismatchDetector extends ByteToMessageDecoder {
     var unused =
         context
             .writeAndFlush(
-                HandshakeResponse.refused(
+                HandshakeResponse.rejection(
                         tls
                             ? "the remote member uses TLS, but this host uses plain text; configure"
                                 + " cluster.tls on all members or on none"

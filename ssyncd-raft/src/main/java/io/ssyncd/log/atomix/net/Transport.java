@@ -254,7 +254,7 @@ public final class Transport {
                   new ChannelInitializer<Channel>() {
                     @Override
                     protected void initChannel(Channel channel) {
-                      accept(channel);
+                      acceptIncomingConnection(channel);
                     }
                   })
               .bind(address)
@@ -279,7 +279,7 @@ public final class Transport {
     }
   }
 
-  private void accept(Channel channel) {
+  private void acceptIncomingConnection(Channel channel) {
     // While join requests are enabled, any host may connect, so the address check is deferred until
     // the handshake.
     HandshakeResponse addressRejection =
@@ -400,7 +400,8 @@ public final class Transport {
   /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
-    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopback)) {
+    if (outgoing.values().stream()
+        .anyMatch(OutboundConnection::didConnectFailFromLoopbackAddress)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

@@ -124,12 +124,12 @@ public final class RaftPeerProber {
   private void probeAll() {
     for (RaftPeer peer : peers.values()) {
       if (peer.tryStartProbe()) {
-        probe(peer);
+        sendProbe(peer);
       }
     }
   }
 
-  private void probe(RaftPeer peer) {
+  private void sendProbe(RaftPeer peer) {
     byte[] request = new Probe(monotonicMicros(), 0, 0, statusMessage).encode();
     var unused =
         transport

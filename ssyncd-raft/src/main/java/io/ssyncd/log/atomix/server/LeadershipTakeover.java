@@ -72,7 +72,10 @@ public final class LeadershipTakeover {
   private CompletableFuture<Void> becomeLeader(long deadlineNanos) {
     return awaitLeader(deadlineNanos)
         .thenComposeAsync(
-            known -> known ? requestTransfer(deadlineNanos) : failUnavailable("no leader is known"),
+            known ->
+                known
+                    ? requestTransfer(deadlineNanos)
+                    : failWithLogUnavailable("no leader is known"),
             context.getThreadContext())
         .exceptionallyCompose(
             error ->
@@ -89,14 +92,14 @@ public final class LeadershipTakeover {
   private CompletableFuture<Void> requestTransfer(long deadlineNanos) {
     RaftMember leader = context.getLeader();
     if (leader == null) {
-      return failUnavailable("contact with the leader was lost");
+      return failWithLogUnavailable("contact with the leader was lost");
     }
     if (leader.memberId().equals(self)) {
       return CompletableFuture.completedFuture(null);
     }
     if (steppedDownLeader != null && !leader.memberId().equals(steppedDownLeader)) {
       otherMemberElected = true;
-      return failUnavailable(
+      return failWithLogUnavailable(
           leader.memberId() + " was elected instead, in term " + context.getTerm());
     }
     return context
@@ -110,16 +113,16 @@ public final class LeadershipTakeover {
   private CompletableFuture<Void> standForElection(
       RaftMember before, TransferResponse response, long deadlineNanos) {
     if (response.status() != RaftResponse.Status.OK) {
-      return failUnavailable(
+      return failWithLogUnavailable(
           before.memberId() + " remains the leader: " + describeError(response.error()));
     }
     steppedDownLeader = before.memberId();
     RaftMember now = context.getLeader();
     if (now != null && !now.memberId().equals(before.memberId())) {
-      return failUnavailable(now.memberId() + " is now the leader");
+      return failWithLogUnavailable(now.memberId() + " is now the leader");
     }
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
-      return failUnavailable("an election is in progress");
+      return failWithLogUnavailable("an election is in progress");
     }
     // Becoming a candidate starts a new term without a leader, so the next known leader is the
     // election's winner.
@@ -132,7 +135,7 @@ public final class LeadershipTakeover {
     if (context.isLeader()) {
       return CompletableFuture.completedFuture(null);
     }
-    return failUnavailable(
+    return failWithLogUnavailable(
         known ? "another member was elected" : "no leader was elected before the timeout");
   }
 
@@ -155,7 +158,7 @@ public final class LeadershipTakeover {
     return error.message() == null ? String.valueOf(error.type()) : error.message();
   }
 
-  private static <T> CompletableFuture<T> failUnavailable(String reason) {
+  private static <T> CompletableFuture<T> failWithLogUnavailable(String reason) {
     return CompletableFuture.failedFuture(new LogUnavailableException(reason));
   }
 }

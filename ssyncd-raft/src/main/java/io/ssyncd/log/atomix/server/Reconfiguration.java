@@ -97,7 +97,7 @@ public final class Reconfiguration {
       long term = context.getTerm();
       trackStep(
           submitOperation
-              .apply(PendingOperation.readBarrier(STEP_TIMEOUT))
+              .apply(PendingOperation.forReadBarrier(STEP_TIMEOUT))
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
           "apply the log entries of earlier leaders");
     } else {
@@ -182,7 +182,7 @@ public final class Reconfiguration {
 
   public CompletableFuture<Void> propose(MemberListChange change) {
     return submitOperation
-        .apply(PendingOperation.membershipChange(change, STEP_TIMEOUT))
+        .apply(PendingOperation.forMembershipChange(change, STEP_TIMEOUT))
         .thenAccept(done -> {});
   }
 

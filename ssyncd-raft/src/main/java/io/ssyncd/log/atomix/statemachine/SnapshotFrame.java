@@ -178,7 +178,7 @@ public final class SnapshotFrame {
     }
 
     /** Skips the remaining bytes, so that all checksums and the end marker are verified. */
-    public void drain() throws IOException {
+    public void skipAndVerifyRemainingBytes() throws IOException {
       while (fillBuffer(1)) {
         position = chunk.length;
       }

@@ -164,7 +164,7 @@ public final class StateMachineAdapter {
       SnapshotFrame.Reader in = new SnapshotFrame.Reader(from);
       MemberList memberList = header.hasMembers() ? readMemberList(in) : null;
       machine.readSnapshot(in);
-      in.drain();
+      in.skipAndVerifyRemainingBytes();
       if (memberList != null) {
         membership.replaceIfNewer(memberList);
       }

@@ -46,7 +46,7 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
     return NAME.equals(request.serviceName()) && Arrays.equals(CONFIG, request.serviceConfig());
   }
 
-  public StateMachineAdapter replica() {
+  public StateMachineAdapter stateMachineAdapter() {
     return replica;
   }
 

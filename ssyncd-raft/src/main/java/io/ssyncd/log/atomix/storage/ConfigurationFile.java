@@ -66,10 +66,11 @@ public final class ConfigurationFile {
    * @param members the Raft configuration in Atomix's serialised form
    * @throws LogRefusedException if the files cannot be written
    */
-  public static void replace(Path directory, byte[] members) throws LogRefusedException {
+  public static void overwriteFileAndBackup(Path directory, byte[] members)
+      throws LogRefusedException {
     ConfigurationFile configurationFile = new ConfigurationFile(directory);
     configurationFile.backupCopy.write(members);
-    configurationFile.rewrite(members);
+    configurationFile.overwriteMembershipFile(members);
   }
 
   private void verifyAndRepair() throws LogRefusedException {
@@ -83,14 +84,14 @@ public final class ConfigurationFile {
             "The membership file {} differs from its backup copy. Restoring it from {}.",
             file,
             backupCopy.path());
-        rewrite(backupContent);
+        overwriteMembershipFile(backupContent);
       }
     } catch (NoSuchFileException e) {
       if (backupContent == null) {
         throw unreadableException("the file is missing although a Raft log exists");
       }
       log.warn("The membership file {} is missing. Restoring it from {}.", file, backupCopy.path());
-      rewrite(backupContent);
+      overwriteMembershipFile(backupContent);
     } catch (IOException e) {
       throw new LogRefusedException("Cannot read the membership file " + file + ": " + e, e);
     } catch (UncheckedIOException e) {
@@ -112,7 +113,7 @@ public final class ConfigurationFile {
     }
   }
 
-  private void rewrite(byte[] members) throws LogRefusedException {
+  private void overwriteMembershipFile(byte[] members) throws LogRefusedException {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + members.length);
     bytes.put((byte) 1).putInt(members.length).put(members);
     try {

@@ -52,14 +52,14 @@ public final class DiskSpaceMonitor implements Runnable {
       case LOW -> {
         String text =
             "Disk space is low: "
-                + space.describe(measurement.bytes())
+                + space.describeFreeAndRequiredSpace(measurement.bytes())
                 + ". This member stops if the free space falls below cluster.min-free.";
         if (lowSpaceWarning.isEmpty()) {
           log.warn("{}", text);
         }
         lowSpaceWarning = Optional.of(text);
       }
-      case BELOW_MINIMUM -> stopMember(space.describe(measurement.bytes()));
+      case BELOW_MINIMUM -> stopMember(space.describeFreeAndRequiredSpace(measurement.bytes()));
     }
   }
 

@@ -37,7 +37,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * @param ledger stores the acknowledged index, which is lowered before a truncation
    * @param syncer is notified of every write
    */
-  public record Guards(
+  public record WriteCollaborators(
       SegmentPreallocator preallocator,
       LogEnd logEnd,
       AckRecordingDisk ledger,
@@ -51,7 +51,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * @throws IOException if the end of the log cannot be determined
    */
   public GuardedLogWriter(
-      RaftLogWriter delegate, RaftLogReader reader, LongSupplier commitIndex, Guards guards)
+      RaftLogWriter delegate,
+      RaftLogReader reader,
+      LongSupplier commitIndex,
+      WriteCollaborators guards)
       throws IOException {
     super(null, null);
     this.delegate = delegate;

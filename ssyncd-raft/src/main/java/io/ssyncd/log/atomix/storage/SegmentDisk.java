@@ -53,7 +53,7 @@ public final class SegmentDisk implements LogSyncer.Disk {
   @Override
   public void sync() throws IOException {
     if (newestSynced != 0 && segmentExists(newestSynced) && !segmentExists(newestSynced + 1)) {
-      fileSync.syncFile(SegmentFiles.file(directory, prefix, newestSynced));
+      fileSync.syncFile(SegmentFiles.segmentPath(directory, prefix, newestSynced));
     } else {
       syncChangedSegments();
     }
@@ -64,7 +64,7 @@ public final class SegmentDisk implements LogSyncer.Disk {
    * and N + 1 does not, and that test is ten times faster than listing the directory.
    */
   private boolean segmentExists(long number) {
-    return Files.exists(SegmentFiles.file(directory, prefix, number));
+    return Files.exists(SegmentFiles.segmentPath(directory, prefix, number));
   }
 
   private void syncChangedSegments() throws IOException {

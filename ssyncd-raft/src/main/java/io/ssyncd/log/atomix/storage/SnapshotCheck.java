@@ -214,7 +214,7 @@ final class SnapshotCheck {
   private static void verifyStateFrame(Buffer in, int end) throws IOException {
     SnapshotFrame.Header unused = SnapshotFrame.readHeader(in);
     SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
-    reader.drain();
+    reader.skipAndVerifyRemainingBytes();
     if (in.position() != end) {
       throw new IOException(
           "a section of the snapshot ends at byte " + in.position() + " instead of byte " + end);

@@ -36,15 +36,15 @@ final class SnapshotFiles {
 
   /** Deletes the unfinished snapshots that an earlier process left behind. */
   static void deleteTempFiles(Path directory) throws IOException {
-    delete(directory, TEMP_SUFFIX + "-*");
+    deleteFilesWithSuffix(directory, TEMP_SUFFIX + "-*");
   }
 
   /** Deletes the quarantined corrupt snapshots, once a newer snapshot has superseded them. */
   static void deleteDamaged(Path directory) throws IOException {
-    delete(directory, SUFFIX + DAMAGED_SUFFIX);
+    deleteFilesWithSuffix(directory, SUFFIX + DAMAGED_SUFFIX);
   }
 
-  private static void delete(Path directory, String nameSuffix) throws IOException {
+  private static void deleteFilesWithSuffix(Path directory, String nameSuffix) throws IOException {
     try (DirectoryStream<Path> files =
         Files.newDirectoryStream(directory, LogFiles.PREFIX + "-*" + nameSuffix)) {
       for (Path file : files) {

@@ -195,7 +195,7 @@ public final class SnapshotTaker {
       for (RaftServiceContext service : context.getServices()) {
         parts.add(new ServiceSnapshot(service, replica, snapshot));
       }
-      runOnWriterThread(() -> write(snapshot, parts), failure);
+      runOnWriterThread(() -> writeSnapshotFile(snapshot, parts), failure);
     } catch (RuntimeException e) {
       throw halt.halt(failure + ": " + e, e);
     }
@@ -225,7 +225,7 @@ public final class SnapshotTaker {
     }
   }
 
-  private void write(Snapshot snapshot, List<ServiceSnapshot> parts) {
+  private void writeSnapshotFile(Snapshot snapshot, List<ServiceSnapshot> parts) {
     long bytes;
     try (SnapshotWriter to = snapshot.openWriter()) {
       parts.forEach(part -> part.writeTo(to.buffer()));
@@ -281,12 +281,12 @@ public final class SnapshotTaker {
           // afterwards.
           finished.snapshot.complete();
           ownIndex = finished.snapshot.index();
-          executeUnlessStopped(() -> compact(finished), context.getThreadContext());
+          executeUnlessStopped(() -> compactLogUpToSnapshot(finished), context.getThreadContext());
         },
         "cannot save the snapshot at index " + finished.snapshot.index());
   }
 
-  private void compact(WrittenSnapshot finished) {
+  private void compactLogUpToSnapshot(WrittenSnapshot finished) {
     try {
       ReaderSafeCompaction.compact(context, files.compactedSegments(), finished.snapshot.index());
     } catch (IOException e) {

@@ -68,7 +68,7 @@ class LastContactTrackerTest {
    * committed.
    */
   @Test
-  void committedEntryOfCurrentTermCountsOnceAsRecentCommit() {
+  void repeatedReportOfSameCommitIndexDoesNotRefreshLastCommitTime() {
     tracker.recordCommit(7, 40, true);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);

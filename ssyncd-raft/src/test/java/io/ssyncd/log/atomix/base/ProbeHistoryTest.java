@@ -22,30 +22,34 @@ class ProbeHistoryTest {
       now += PROBE_INTERVAL;
       for (ProbeHistory direction : working) {
         direction.recordSuccess(now);
-        reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+        reported |=
+            out.worksWhileOppositeDirectionFails(in, now)
+                || in.worksWhileOppositeDirectionFails(out, now);
       }
-      reported |= out.isOnlyWorkingDirection(in, now) || in.isOnlyWorkingDirection(out, now);
+      reported |=
+          out.worksWhileOppositeDirectionFails(in, now)
+              || in.worksWhileOppositeDirectionFails(out, now);
     }
     return reported;
   }
 
   @Test
-  void reportsADirectionThatStopsUntilItWorksAgain() {
+  void reportsOneWayConnectivityUntilBothDirectionsWorkAgain() {
     assertThat(runProbeIntervals(20, out, in)).isFalse();
     assertThat(runProbeIntervals(9, out)).isFalse();
     assertThat(runProbeIntervals(1, out)).isTrue();
-    assertThat(in.isOnlyWorkingDirection(out, now)).isFalse();
+    assertThat(in.worksWhileOppositeDirectionFails(out, now)).isFalse();
     assertThat(runProbeIntervals(1, in, out)).isFalse();
   }
 
   @Test
-  void reportsADirectionThatNeverWorked() {
+  void reportsOneWayConnectivityIfInboundProbesNeverArrived() {
     assertThat(runProbeIntervals(10, out)).isFalse();
     assertThat(runProbeIntervals(1, out)).isTrue();
   }
 
   @Test
-  void ignoresAMemberThatDiesAndReconnectsOneDirectionFirst() {
+  void staggeredReconnectAfterOutageIsNotReportedAsOneWayConnectivity() {
     assertThat(runProbeIntervals(20, out, in)).isFalse();
     assertThat(runProbeIntervals(40)).isFalse();
     assertThat(out.hasRecentSuccess(now)).isFalse();
@@ -54,7 +58,7 @@ class ProbeHistoryTest {
   }
 
   @Test
-  void keepsCountingTheTimeSinceTheLastProbe() {
+  void reportsTimeSinceLastSuccessfulProbeAfterMinutesOfSilence() {
     ProbeHistory probes = new ProbeHistory();
     assertThat(probes.timeSinceLastSuccess(0)).isNull();
 

@@ -28,7 +28,7 @@ class ShutdownSequenceTest {
                   throw new AssertionError("for the test: four");
                 })
             .runStep("five", () -> executedSteps.add("five"))
-            .finish();
+            .logAndReturnFirstFailure();
     assertThat(executedSteps).containsExactly("one", "two", "three", "four", "five");
     assertThat(failure).hasMessageContaining("shut down two");
     assertThat(failure.getSuppressed()).hasSize(1);
@@ -38,7 +38,9 @@ class ShutdownSequenceTest {
   @Test
   void cleanShutdownReportsNoFailure() {
     assertThat(
-            new ShutdownSequence("a test").runStep("one", () -> executedSteps.add("one")).finish())
+            new ShutdownSequence("a test")
+                .runStep("one", () -> executedSteps.add("one"))
+                .logAndReturnFirstFailure())
         .isNull();
   }
 }

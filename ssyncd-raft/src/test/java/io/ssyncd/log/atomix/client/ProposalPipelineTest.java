@@ -141,7 +141,7 @@ class ProposalPipelineTest {
 
   private CompletableFuture<ProposalResponse.Success> submit(String text, Duration timeout) {
     return pipeline.submit(
-        PendingOperation.proposal(text.getBytes(StandardCharsets.UTF_8), timeout));
+        PendingOperation.forProposal(text.getBytes(StandardCharsets.UTF_8), timeout));
   }
 
   private static ProposalResponse.Success get(CompletableFuture<ProposalResponse.Success> future)
@@ -303,12 +303,12 @@ class ProposalPipelineTest {
   }
 
   @Test
-  void barrierOvertakesQueuedProposals() throws Exception {
+  void readBarrierIsSentBeforeQueuedProposals() throws Exception {
     commands = request -> new CompletableFuture<>();
     var first = submit("in flight", LONG);
     await().until(() -> recordedRequests().contains("command 101 1"));
     var waiting = submit("waiting", LONG);
-    var barrier = pipeline.submit(PendingOperation.readBarrier(LONG));
+    var barrier = pipeline.submit(PendingOperation.forReadBarrier(LONG));
     commands = this::respondWithSuccess;
     pipeline.onLeaderChanged();
     assertThat(get(first).index()).isEqualTo(1001);

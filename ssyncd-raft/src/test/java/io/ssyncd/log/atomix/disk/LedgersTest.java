@@ -23,7 +23,7 @@ class LedgersTest {
   }
 
   @Test
-  void allowsOneVotePerTermAcrossReopening() throws Exception {
+  void rejectsSecondVoteInSameTermEvenAfterFileIsReopened() throws Exception {
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.votedFor(0)).isNull();
       assertThat(votes.tryRecordVote(3, "lb1")).isTrue();
@@ -42,7 +42,7 @@ class LedgersTest {
 
   /** Each vote is written to both slots of the file, so one intact slot is enough. */
   @Test
-  void damageToOneSlotForgetsNoVote() throws Exception {
+  void voteSurvivesCorruptionOfOneOfItsTwoCopies() throws Exception {
     long seed = new Random().nextLong();
     Random random = new Random(seed);
     for (int slot = 0; slot < 2; slot++) {
@@ -115,7 +115,7 @@ class LedgersTest {
             new byte[] {(byte) i, 7},
             i % 3 == 0 ? SlotFile.Durability.SYNCED : SlotFile.Durability.BUFFERED);
         try (SlotFile again = SlotFile.open(path, new byte[0])) {
-          assertThat(again.record()).containsExactly(i, 7);
+          assertThat(again.currentValue()).containsExactly(i, 7);
         }
       }
       byte[] largest = new byte[SlotFile.MAX_BYTES];
@@ -123,7 +123,7 @@ class LedgersTest {
       file.write(largest, SlotFile.Durability.SYNCED);
     }
     try (SlotFile again = SlotFile.open(path, new byte[0])) {
-      assertThat(again.record()).hasSize(SlotFile.MAX_BYTES);
+      assertThat(again.currentValue()).hasSize(SlotFile.MAX_BYTES);
     }
   }
 

@@ -76,7 +76,7 @@ class LeaderStickinessTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void ownPreVoteNeedsAMajorityAndKeepsTheTerm(boolean granted) throws Exception {
+  void preVoteSucceedsOnlyWithMajorityAndDoesNotIncrementTerm(boolean granted) throws Exception {
     server.heartbeat("A", 3);
     server.stubResponse(
         "poll",

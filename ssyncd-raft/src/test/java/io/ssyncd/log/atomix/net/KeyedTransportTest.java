@@ -111,7 +111,8 @@ class KeyedTransportTest {
   @Test
   void ignoresClusterMismatchClaimFromUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
-        startImpostor(HandshakeResponse.clusterDissolved("this is cluster other, not test"))) {
+        startImpostor(
+            HandshakeResponse.clusterDissolvedRejection("this is cluster other, not test"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "this is cluster other");
       assertThat(a.isClusterDissolved()).isFalse();
@@ -125,7 +126,8 @@ class KeyedTransportTest {
    */
   @Test
   void reportsAddressRejectionWithoutQuotingUnauthenticatedPeer() throws Exception {
-    try (ServerSocket unused = startImpostor(HandshakeResponse.notAMember("empty the directory"))) {
+    try (ServerSocket unused =
+        startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "cluster.allow");
       assertThat(a.membershipRejection()).contains("cluster.allow").doesNotContain("directory");

@@ -193,7 +193,7 @@ class TransportTest {
   }
 
   @Test
-  void aSecondMemberOfTheSameNameIsRefused() throws Exception {
+  void rejectsPeerThatUsesTheLocalMemberName() throws Exception {
     start("b");
     try (Socket socket = connect("b")) {
       new DataOutputStream(socket.getOutputStream()).write(encodeHandshake("test", "b", "b"));
@@ -212,7 +212,7 @@ class TransportTest {
   }
 
   @Test
-  void garbageAndHugeLengthsAreDropped() throws Exception {
+  void closesConnectionThatSendsGarbageOrOversizedLength() throws Exception {
     Transport b = start("b");
     byte[][] hostile = {
       {(byte) 0xff, (byte) 0xff, 1, 2, 3},

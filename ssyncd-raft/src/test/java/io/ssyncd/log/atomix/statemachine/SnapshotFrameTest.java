@@ -69,6 +69,6 @@ class SnapshotFrameTest {
     var unused = SnapshotFrame.readHeader(buffer);
     SnapshotFrame.Reader in = new SnapshotFrame.Reader(buffer);
     assertThat(in.readNBytes(100)).hasSize(100);
-    assertThatIOException().isThrownBy(in::drain);
+    assertThatIOException().isThrownBy(in::skipAndVerifyRemainingBytes);
   }
 }

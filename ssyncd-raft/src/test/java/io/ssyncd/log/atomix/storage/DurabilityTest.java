@@ -113,7 +113,7 @@ public class DurabilityTest {
   }
 
   @Test
-  void aMajoritySyncsBetweenTheAppendAndTheAcknowledgement() throws Exception {
+  void entryIsAcknowledgedOnlyAfterMajoritySyncedToDisk() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
       for (int i = 0; i < 20; i++) {
@@ -287,7 +287,7 @@ public class DurabilityTest {
   }
 
   @Test
-  void filesThatAreNewSinceTheLastSyncAreSynced() throws Exception {
+  void syncCoversLogSegmentsCreatedSincePreviousSync() throws Exception {
     List<String> done = new ArrayList<>();
     SegmentDisk disk = recordingDisk(done);
     assertThatIOException().isThrownBy(disk::sync);

@@ -224,7 +224,7 @@ class SyncedSnapshotStoreTest {
       writer.write(bytes(500, 3));
       writer.buffer().close(); // Syncing the snapshot fails because its buffer is already closed.
       assertThatExceptionOfType(FatalErrorHandler.HaltedError.class).isThrownBy(writer::close);
-      assertThat(halt.reason()).contains("save", "index 3");
+      assertThat(halt.haltReason()).contains("save", "index 3");
     }
   }
 
@@ -237,7 +237,7 @@ class SyncedSnapshotStoreTest {
       Files.createDirectory(directory.resolve("c/ssyncd-3.snapshot.new-1"));
       assertThatExceptionOfType(FatalErrorHandler.HaltedError.class)
           .isThrownBy(snapshot::openWriter);
-      assertThat(halt.reason()).contains("save", "index 3");
+      assertThat(halt.haltReason()).contains("save", "index 3");
     }
   }
 
