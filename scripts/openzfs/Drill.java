@@ -67,7 +67,7 @@ final class Drill extends TwoPools {
     for (String each : List.of(token, token.substring(0, 60))) {
       fails(
           Reason.REFUSED,
-          () -> offer.buildSendArguments(new SnapshotOffer.StreamRequest("", "", each), OutputStream.nullOutputStream()));
+          () -> offer.writeSendStream(new SnapshotOffer.StreamRequest("", "", each), OutputStream.nullOutputStream()));
     }
   }
 
@@ -77,7 +77,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     sh("! zfs send -w $A/www/secret@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/raw");
     SnapshotOffer.StreamRequest raw = new SnapshotOffer.StreamRequest("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
-    fails(Reason.REFUSED, () -> a.createOffer(last).buildSendArguments(raw, OutputStream.nullOutputStream()));
+    fails(Reason.REFUSED, () -> a.createOffer(last).writeSendStream(raw, OutputStream.nullOutputStream()));
   }
 
   void bookmarks() throws Exception {

@@ -113,8 +113,8 @@ class TwoPools {
           }
 
           @Override
-          public void buildSendArguments(StreamRequest request, OutputStream into) throws IOException {
-            offer.buildSendArguments(request, breaking(into, mostBytes));
+          public void writeSendStream(StreamRequest request, OutputStream into) throws IOException {
+            offer.writeSendStream(request, breaking(into, mostBytes));
           }
         },
         1);

@@ -19,7 +19,7 @@ public interface SnapshotOffer {
    * Writes the output of {@code zfs send} or {@code btrfs send}. Returns normally only if the
    * stream is complete.
    */
-  void buildSendArguments(StreamRequest request, OutputStream to) throws IOException;
+  void writeSendStream(StreamRequest request, OutputStream to) throws IOException;
 
   /**
    * One ZFS dataset, or the btrfs subvolume, of a replicated dataset.

@@ -36,9 +36,9 @@ final class DeletionHistory {
    */
   void onEntryApplied(Entry entry, long proposedMs) {
     if (entry instanceof Entry.Batch batch) {
-      recordDeletion(batch.mutations(), DeletionOrigin.SOURCE, proposedMs);
+      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedMs);
     } else if (entry instanceof Entry.Purge purge) {
-      recordDeletion(purge.deletes(), DeletionOrigin.OPERATOR, proposedMs);
+      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedMs);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
@@ -47,7 +47,7 @@ final class DeletionHistory {
     }
   }
 
-  private void recordDeletion(List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
+  private void recordDeletions(List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
           && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {

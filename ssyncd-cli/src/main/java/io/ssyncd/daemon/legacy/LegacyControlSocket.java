@@ -124,7 +124,7 @@ final class LegacyControlSocket implements AutoCloseable {
             log.info(
                 "Closed a connection from the legacy tool that was idle for {} ms.",
                 idleTimeout.toMillis());
-            close(client);
+            closeClient(client);
           }
         });
   }
@@ -135,7 +135,7 @@ final class LegacyControlSocket implements AutoCloseable {
         SocketChannel client = from.channel().accept();
         if (lastActivityNanos.size() >= MAX_CONNECTIONS) {
           refused.incrementAndGet();
-          close(client);
+          closeClient(client);
           continue;
         }
         lastActivityNanos.put(client, System.nanoTime());
@@ -174,7 +174,7 @@ final class LegacyControlSocket implements AutoCloseable {
     } catch (RuntimeException e) {
       log.error("A request from the legacy tool failed because of an internal error.", e);
     } finally {
-      close(client);
+      closeClient(client);
     }
   }
 
@@ -216,7 +216,7 @@ final class LegacyControlSocket implements AutoCloseable {
     return Optional.empty();
   }
 
-  private void close(SocketChannel client) {
+  private void closeClient(SocketChannel client) {
     lastActivityNanos.remove(client);
     try {
       client.close();
@@ -237,6 +237,6 @@ final class LegacyControlSocket implements AutoCloseable {
     } catch (IOException e) {
       log.warn("Cannot remove the legacy control socket {}: {}", path, ErrorText.describe(e));
     }
-    lastActivityNanos.keySet().forEach(this::close);
+    lastActivityNanos.keySet().forEach(this::closeClient);
   }
 }

@@ -196,15 +196,15 @@ final class ConfigSection implements KindSettings {
   long readSizeInBytes(String key, long fallback, long min, long max) {
     keyRecorder.recordRead(
         pathOf(key),
-        "size, " + SettingsReference.formatValue(min) + " to " + SettingsReference.formatValue(max),
-        SettingsReference.formatValue(fallback));
+        "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
+        SettingsReference.formatSize(fallback));
     long size = readAndRecord(key, fallback, () -> valueAsConfig(key).getBytes("v"));
     return checkRange(
         key,
         size,
         fallback,
         size >= min && size <= max,
-        SettingsReference.formatValue(min) + " and " + SettingsReference.formatValue(max));
+        SettingsReference.formatSize(min) + " and " + SettingsReference.formatSize(max));
   }
 
   @Override
@@ -212,10 +212,10 @@ final class ConfigSection implements KindSettings {
     keyRecorder.recordRead(
         pathOf(key),
         "duration, "
-            + SettingsReference.formatValue(min)
+            + SettingsReference.formatDuration(min)
             + " to "
-            + SettingsReference.formatValue(max),
-        SettingsReference.formatValue(fallback));
+            + SettingsReference.formatDuration(max),
+        SettingsReference.formatDuration(fallback));
     Duration time = readAndRecord(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
     return checkRange(
@@ -223,7 +223,7 @@ final class ConfigSection implements KindSettings {
         time,
         fallback,
         fits,
-        SettingsReference.formatValue(min) + " and " + SettingsReference.formatValue(max));
+        SettingsReference.formatDuration(min) + " and " + SettingsReference.formatDuration(max));
   }
 
   @Override
@@ -337,7 +337,7 @@ final class ConfigSection implements KindSettings {
     values.put(
         pathOf(key),
         found instanceof Duration time
-            ? SettingsReference.formatValue(time)
+            ? SettingsReference.formatDuration(time)
             : String.valueOf(found));
     return found;
   }

@@ -114,7 +114,7 @@ public final class SettingsReference {
   }
 
   /** Formats a duration in configuration file syntax, such as {@code 5 min}. */
-  static String formatValue(java.time.Duration time) {
+  static String formatDuration(java.time.Duration time) {
     long ms = time.toMillis();
     if (ms % 3_600_000 == 0 && ms > 0) {
       return ms / 3_600_000 + " h";
@@ -125,7 +125,7 @@ public final class SettingsReference {
   }
 
   /** Formats a size in configuration file syntax, such as {@code 16 MiB}. */
-  static String formatValue(long bytes) {
+  static String formatSize(long bytes) {
     return bytes % (1024 * 1024) == 0 ? bytes / (1024 * 1024) + " MiB" : bytes + " bytes";
   }
 

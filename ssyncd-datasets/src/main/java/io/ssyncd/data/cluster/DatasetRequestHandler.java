@@ -72,7 +72,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
                       new IOException(
                           "a member requested a dataset transfer without first asking the sending"
                               + " member which snapshot it offers"))
-              .buildSendArguments(
+              .writeSendStream(
                   new SnapshotOffer.StreamRequest(in.readUTF(), in.readUTF(), in.readUTF()), to);
       default ->
           throw DatasetException.refused(

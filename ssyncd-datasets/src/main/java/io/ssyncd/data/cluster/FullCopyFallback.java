@@ -73,8 +73,8 @@ final class FullCopyFallback {
       }
 
       @Override
-      public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
-        offer.buildSendArguments(request, to);
+      public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
+        offer.writeSendStream(request, to);
       }
     };
   }

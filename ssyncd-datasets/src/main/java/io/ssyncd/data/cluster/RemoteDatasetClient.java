@@ -122,7 +122,7 @@ final class RemoteDatasetClient implements AutoCloseable {
               }
 
               @Override
-              public void buildSendArguments(StreamRequest request, OutputStream to)
+              public void writeSendStream(StreamRequest request, OutputStream to)
                   throws IOException {
                 client.streamResponse(encodeSendRequest(request), throttle, to, pulledBytes);
               }

@@ -299,7 +299,7 @@ final class BtrfsDriver implements DatasetDriver {
       }
 
       @Override
-      public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
+      public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
         btrfs.copyOutputTo(
             BtrfsDriver.this.buildSendArguments(name, bases.get(request.base())), to);
       }
@@ -341,7 +341,7 @@ final class BtrfsDriver implements DatasetDriver {
         () ->
             btrfs.runWithInput(
                 List.of("receive", "-q", copies.toString()),
-                to -> from.buildSendArguments(new SnapshotOffer.StreamRequest("", base, ""), to)));
+                to -> from.writeSendStream(new SnapshotOffer.StreamRequest("", base, ""), to)));
   }
 
   private interface SnapshotCreator {

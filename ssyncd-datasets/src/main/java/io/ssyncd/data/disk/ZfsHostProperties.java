@@ -45,7 +45,7 @@ final class ZfsHostProperties {
         String value =
             String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, from)));
         try {
-          transferProperties(name, value, from, to);
+          transferProperty(name, value, from, to);
         } catch (DatasetException e) {
           log.warn(
               "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
@@ -58,7 +58,7 @@ final class ZfsHostProperties {
     }
   }
 
-  private void transferProperties(String name, String value, String from, String to)
+  private void transferProperty(String name, String value, String from, String to)
       throws IOException {
     if (value.equals("0") && (RESERVATIONS.contains(name) || QUOTAS.contains(name))) {
       return;

@@ -68,7 +68,7 @@ final class ZfsOffer implements SnapshotOffer {
   }
 
   @Override
-  public void buildSendArguments(StreamRequest request, OutputStream to) throws IOException {
+  public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
     pool.zfs.copyOutputTo(
         request.token().isEmpty()
             ? newSendArguments(request)

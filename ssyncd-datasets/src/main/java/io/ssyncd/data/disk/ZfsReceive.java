@@ -65,7 +65,7 @@ final class ZfsReceive {
    */
   void receiveFull(String dataset) throws IOException {
     pool.zfs.runWithInput(
-        buildReceiveArguments(dataset), to -> from.buildSendArguments(request, to));
+        buildReceiveArguments(dataset), to -> from.writeSendStream(request, to));
   }
 
   /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
@@ -82,7 +82,7 @@ final class ZfsReceive {
           buildReceiveArguments(target.name()),
           to -> {
             LastByteDelayingStream stream = new LastByteDelayingStream(to);
-            from.buildSendArguments(request, stream);
+            from.writeSendStream(request, stream);
             to.flush();
             destroyNewSnapshots(target);
             stream.writeDelayedByte();

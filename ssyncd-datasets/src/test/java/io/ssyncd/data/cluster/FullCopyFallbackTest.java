@@ -22,7 +22,7 @@ class FullCopyFallbackTest {
         }
 
         @Override
-        public void buildSendArguments(StreamRequest request, OutputStream to) {}
+        public void writeSendStream(StreamRequest request, OutputStream to) {}
       };
 
   private final FullCopyFallback fallback = new FullCopyFallback("www");

@@ -41,7 +41,7 @@ class LocalDatasetTest {
         }
 
         @Override
-        public void buildSendArguments(StreamRequest request, OutputStream to) {}
+        public void writeSendStream(StreamRequest request, OutputStream to) {}
       };
 
   /**

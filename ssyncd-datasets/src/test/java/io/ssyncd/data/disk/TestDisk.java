@@ -247,10 +247,10 @@ final class TestDisk {
           }
 
           @Override
-          public void buildSendArguments(StreamRequest request, OutputStream to)
+          public void writeSendStream(StreamRequest request, OutputStream to)
               throws IOException {
             ByteArrayOutputStream stream = new ByteArrayOutputStream();
-            offer.buildSendArguments(request, stream);
+            offer.writeSendStream(request, stream);
             pulledBytes.addAndGet(stream.size());
             if (breaks.test(request)) {
               to.write(stream.toByteArray(), 0, stream.size() / 2);

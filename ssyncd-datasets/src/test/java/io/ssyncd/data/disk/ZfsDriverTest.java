@@ -450,7 +450,7 @@ class ZfsDriverTest extends DriverContract {
             new SnapshotOffer.StreamRequest("/../copies", "", ""),
             new SnapshotOffer.StreamRequest("", "1", ""),
             new SnapshotOffer.StreamRequest("", "", "-R"))) {
-      assertThatThrownBy(() -> offer.buildSendArguments(request, OutputStream.nullOutputStream()))
+      assertThatThrownBy(() -> offer.writeSendStream(request, OutputStream.nullOutputStream()))
           .isInstanceOfSatisfying(
               DatasetException.class,
               e ->

@@ -64,7 +64,7 @@ final class FileContentCollector {
       for (TreeEntry entry : read.entries()) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash)) {
-          if (storeContents(tree, entry.path(), hash, batch)) {
+          if (storeFile(tree, entry.path(), hash, batch)) {
             missing.remove(hash);
           } else {
             changed.add(entry.path());
@@ -90,7 +90,7 @@ final class FileContentCollector {
         Hash hash = entry.hash();
         if (hash != null
             && missing.contains(hash)
-            && storeContents(tree, entry.path(), hash, batch)) {
+            && storeFile(tree, entry.path(), hash, batch)) {
           missing.remove(hash);
         }
       }
@@ -99,7 +99,7 @@ final class FileContentCollector {
   }
 
   /** Stores one file. Returns false if the file is gone or no longer has the expected hash. */
-  private static boolean storeContents(
+  private static boolean storeFile(
       SecureDirectoryTree tree, String path, Hash hash, BlobStore.Batch batch) throws IOException {
     try (InputStream contents = tree.read(path)) {
       batch.put(hash, contents);

@@ -24,11 +24,11 @@ class DuplicateEditsTest {
   void rollbackSavesConflictCopyOnEveryMemberWithTheRolledBackEdit(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {
-      cluster.publish("a", "index", "hello");
+      cluster.editAndPublish("a", "index", "hello");
       cluster.awaitConvergence(MEMBERS);
 
       cluster.host("b").edit("page", "crash c");
-      assertThat(cluster.publish("a", "page", "crash c").state()).isEqualTo(State.BACK);
+      assertThat(cluster.editAndPublish("a", "page", "crash c").state()).isEqualTo(State.BACK);
       MEMBERS.forEach(cluster::awaitCurrentVersion);
       cluster.awaitConvergence(MEMBERS);
 

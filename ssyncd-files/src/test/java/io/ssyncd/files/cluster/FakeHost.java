@@ -162,7 +162,7 @@ final class FakeHost {
   }
 
   /** Deletes the blob with the given content. */
-  synchronized void deleteBlobs(String text) {
+  synchronized void deleteBlob(String text) {
     blobs.remove(Hash.of(text.getBytes(StandardCharsets.UTF_8)));
   }
 

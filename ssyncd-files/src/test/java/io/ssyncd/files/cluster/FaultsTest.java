@@ -45,7 +45,7 @@ class FaultsTest {
     Random random = new Random(seed);
     try (FilesCluster cluster =
         new FilesCluster(directory, random.nextBoolean(), "a", "b", "c").start()) {
-      assertThat(cluster.publish("a", "index", "hello").state())
+      assertThat(cluster.editAndPublish("a", "index", "hello").state())
           .isEqualTo(FileSetVersion.State.PROVEN);
       cluster.awaitConvergence(MEMBERS);
       for (int round = 0; round < count; round++) {

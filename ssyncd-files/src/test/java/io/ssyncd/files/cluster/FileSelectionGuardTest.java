@@ -30,12 +30,12 @@ class FileSelectionGuardTest {
       cluster.sets("a").reconfigure(cluster.fileSetWithExcludes());
       awaitThat("a has only", () -> !cluster.sets("a").status().get(0).set().only().isEmpty());
 
-      assertThatThrownBy(() -> cluster.publish("a", "index", "hello"))
+      assertThatThrownBy(() -> cluster.editAndPublish("a", "index", "hello"))
           .hasMessageMatching(".*only.* (differs on|is the same on) b\\b.*");
 
       cluster.restart("b");
       awaitAgreementWithB(cluster);
-      assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
+      assertThat(cluster.editAndPublish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
     }
   }
 
@@ -50,7 +50,7 @@ class FileSelectionGuardTest {
       cluster.restart("a");
       cluster.nodes.electAndAwaitIngest("a");
 
-      assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
+      assertThat(cluster.editAndPublish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
     }
   }
 }

@@ -62,7 +62,7 @@ class FileSetsTest {
   @Test
   void localEditsAndWithheldFilesDoNotCountAsApplyFailure() throws Exception {
     startCluster(false, "a", "b", "w");
-    long next = cluster.publish("a", "index", "hello").number() + 1;
+    long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
     cluster.host("a").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
     cluster.host("b").edit("page", "draft");
@@ -79,7 +79,7 @@ class FileSetsTest {
   void memberWithUnpublishedEditReportsNotReadyAfterOneSecond() throws Exception {
     startCluster(false, "a", "b", "w");
     assertThat(cluster.sets("a").readiness()).as("no version yet").isEmpty();
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     awaitReadiness("b", "");
     assertThat(cluster.sets("w").readiness()).isEmpty();
 
@@ -113,7 +113,7 @@ class FileSetsTest {
   void balancerWithoutTheFileSetConfiguredIsNotReady() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.hosts.remove("c");
-    cluster.start().publish("a", "index", "hello");
+    cluster.start().editAndPublish("a", "index", "hello");
     awaitReadiness("c", "files.sets");
   }
 
@@ -133,13 +133,13 @@ class FileSetsTest {
         "all know who has the address",
         () -> cluster.vipHolderByMember().equals(Map.of("a", "a", "b", "a", "c", "a", "w", "a")));
 
-    FileSetVersion first = cluster.publish("b", "index", "hello".repeat(50_000));
+    FileSetVersion first = cluster.editAndPublish("b", "index", "hello".repeat(50_000));
     assertThat(first.state()).isEqualTo(State.PROVEN);
     assertThat(first.author()).isEqualTo("b");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.reloads).containsExactly("b", "c", "a");
 
-    FileSetVersion second = cluster.publish("a", "page", "more");
+    FileSetVersion second = cluster.editAndPublish("a", "page", "more");
     assertThat(second.base()).isEqualTo(first.number());
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.sets("c").history(SET))
@@ -164,8 +164,8 @@ class FileSetsTest {
   @Test
   void versionRefusedByOneMemberGoesLiveNowhere() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
-    FileSetVersion bad = cluster.publish("a", "page", "refuse c");
+    cluster.editAndPublish("a", "index", "hello");
+    FileSetVersion bad = cluster.editAndPublish("a", "page", "refuse c");
     assertThat(bad.state()).isEqualTo(State.DROPPED);
     assertThat(bad.why()).isEqualTo("c: page is bad");
     assertThat(cluster.host("b").liveFiles()).containsOnlyKeys("index");
@@ -175,17 +175,17 @@ class FileSetsTest {
     assertThat(awaitRefusal(cluster.publish("a")).reason())
         .isEqualTo(RefusedException.Reason.CHECK);
     awaitThat("the edit is told", () -> warningCodes("a").equals(List.of("files-unpublished")));
-    cluster.publish("a", "page", "good");
+    cluster.editAndPublish("a", "page", "good");
     cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @Test
   void reloadFailureOnSecondMemberRollsBackVersion() throws Exception {
     startCluster(false, "a", "b", "c");
-    FileSetVersion good = cluster.publish("a", "index", "hello");
+    FileSetVersion good = cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.reloads.clear();
-    FileSetVersion bad = cluster.publish("c", "page", "crash b");
+    FileSetVersion bad = cluster.editAndPublish("c", "page", "crash b");
     assertThat(bad.state()).isEqualTo(State.BACK);
     assertThat(bad.why()).isEqualTo("b: page is bad");
     awaitThat("who had reloaded does so again", () -> cluster.reloads.size() == 4);
@@ -204,8 +204,8 @@ class FileSetsTest {
   @Test
   void rollbackCreatesNoConflictCopyOfUneditedFiles() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "index", "hello");
-    FileSetVersion bad = cluster.publish("a", "index", "crash b");
+    cluster.editAndPublish("a", "index", "hello");
+    FileSetVersion bad = cluster.editAndPublish("a", "index", "crash b");
     cluster.awaitCurrentVersion("a");
     cluster.awaitConvergence(List.of("a", "b"));
 
@@ -223,7 +223,7 @@ class FileSetsTest {
     cluster.host("b").edit("index", "its own");
     cluster.host("b").setScanFailure("no scan ends");
 
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
 
     awaitThat("it is said", () -> warningCodes("b").contains("files-aside"));
   }
@@ -231,10 +231,10 @@ class FileSetsTest {
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("b").setImmutable(true);
-    FileSetVersion back = cluster.publish("a", "index", "other");
+    FileSetVersion back = cluster.editAndPublish("a", "index", "other");
     assertThat(back.state()).isEqualTo(State.BACK);
     assertThat(back.why()).startsWith("b: ").endsWith("not permitted");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -242,14 +242,14 @@ class FileSetsTest {
     awaitThat("it says that it is equal", () -> reportsInSync("b"));
 
     cluster.host("b").setImmutable(false);
-    cluster.publish("a", "index", "other");
+    cluster.editAndPublish("a", "index", "other");
     cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
   @Test
   void concurrentPublishersConvergeWithoutLosingEdits() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("a").edit("page", "of a");
     cluster.host("b").edit("page", "of b");
@@ -269,11 +269,11 @@ class FileSetsTest {
   @Test
   void emptyMemberFetchesFromIntactPeerWithoutWipingOthers() throws Exception {
     startCluster(true, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
     cluster.host("c").wipeDisk();
-    cluster.publish("a", "page", "more");
+    cluster.editAndPublish("a", "page", "more");
     cluster.restart("c");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.host("a").liveFiles()).containsOnlyKeys("index", "page");
@@ -289,7 +289,7 @@ class FileSetsTest {
   @Test
   void memberWithNewDataDirectoryReloadsOnceAndReportsInSync() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("b");
     cluster.host("b").deleteBlobs();
@@ -326,7 +326,7 @@ class FileSetsTest {
   @Test
   void doesNotPublishWhileFilesAreBeingCopied() throws Exception {
     startCluster(true, "a", "b");
-    FileSetVersion first = cluster.publish("a", "index", "hello");
+    FileSetVersion first = cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setCopyInProgress(true);
     cluster.host("b").edit("index", "half");
@@ -345,7 +345,7 @@ class FileSetsTest {
   @Test
   void publishesARefusedEditAgainAfterAnotherEdit() throws Exception {
     startCluster(true, "a", "b");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     FakeHost author = cluster.host("a");
     cluster.host("b").rejectInCheck("wanted");
@@ -373,7 +373,7 @@ class FileSetsTest {
   @Test
   void refusesToPublishWhileMembersHaveDifferentExcludes() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.sets("b").reconfigure(cluster.fileSetWithExcludes("local"));
     awaitThat("it is said", () -> warningCodes("a").contains("files-differ"));
@@ -382,18 +382,18 @@ class FileSetsTest {
         .hasMessageContaining("exclude or only differs on b");
     cluster.sets("a").reconfigure(cluster.fileSetWithExcludes("local"));
     awaitThat("they agree", () -> !warningCodes("a").contains("files-differ"));
-    assertThat(cluster.publish("a", "index", "more").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "more").state()).isEqualTo(State.PROVEN);
   }
 
   @Test
   void rollsBackEvenIfBlobsWereDeletedOnAllMembers() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "index", "good");
+    cluster.editAndPublish("a", "index", "good");
     cluster.awaitConvergence(List.of("a", "b"));
-    cluster.host("a").deleteBlobs("good");
-    cluster.host("b").deleteBlobs("good");
+    cluster.host("a").deleteBlob("good");
+    cluster.host("b").deleteBlob("good");
 
-    assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
 
     cluster.awaitConvergence(List.of("a", "b"));
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "good");
@@ -403,15 +403,15 @@ class FileSetsTest {
   @Tag("long")
   void prunesOldBlobsAndKeepsRejectedVersionOnlyOnPublishingMember() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "key", "secret");
+    cluster.editAndPublish("a", "key", "secret");
     cluster.awaitConvergence(List.of("a", "b"));
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
     for (int i = 0; i <= cluster.fileSetWithExcludes().keep(); i++) {
-      cluster.publish("b", "key", "next " + i);
+      cluster.editAndPublish("b", "key", "next " + i);
       cluster.awaitConvergence(List.of("a", "b"));
     }
-    assertThat(cluster.publish("b", "key", "refuse a").state()).isEqualTo(State.DROPPED);
-    cluster.publish("b", "key", "last");
+    assertThat(cluster.editAndPublish("b", "key", "refuse a").state()).isEqualTo(State.DROPPED);
+    cluster.editAndPublish("b", "key", "last");
 
     awaitThat(
         "both are gone",
@@ -424,13 +424,13 @@ class FileSetsTest {
   @Test
   void warnsWhenFailedFirstVersionHasNoRollbackTarget() throws Exception {
     startCluster(false, "a", "b");
-    assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat(
         "it is said",
         () ->
             warningCodes("a").contains("files-behind")
                 && copyStatusOf("b").text().contains("no earlier version"));
-    assertThat(cluster.publish("a", "index", "good").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "good").state()).isEqualTo(State.PROVEN);
     awaitThat("all is well", () -> warningCodes("a").isEmpty());
   }
 
@@ -441,23 +441,23 @@ class FileSetsTest {
   @Test
   void publishesNewVersionAfterRollbackFails() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "index", "old");
+    cluster.editAndPublish("a", "index", "old");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("a").rejectInCheck("old");
     cluster.host("b").rejectInCheck("old");
-    assertThat(cluster.publish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
     awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
-    assertThat(cluster.publish("a", "index", "new").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "new").state()).isEqualTo(State.PROVEN);
     cluster.awaitConvergence(List.of("a", "b"));
   }
 
   @Test
   void memberWhoseReloadFailedIsNotInSync() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
-    assertThat(cluster.publish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
     awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
     assertThat(copyStatusOf("c").equal()).isFalse();
@@ -467,7 +467,7 @@ class FileSetsTest {
   @Test
   void verifyReportsWhyMembersTreeIsUnreadable() throws Exception {
     startCluster(false, "a", "b");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").setScanFailure("out links to /etc");
     assertThat(cluster.sets("a").verify(SET)).succeedsWithin(AWAIT_TIMEOUT);
@@ -499,7 +499,7 @@ class FileSetsTest {
     cluster.nodes.stop("w");
     cluster.restart("w");
     awaitThat("all have them", () -> !warningCodes("a").contains("files-differ"));
-    assertThat(cluster.publish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
     cluster.awaitConvergence(List.of("a", "b"));
   }
 
@@ -512,7 +512,7 @@ class FileSetsTest {
     cluster.nodes.log.elect("a");
     cluster.nodes.awaitState("a", NodeState.WRITING);
 
-    assertThat(cluster.publish("c", "pound.cfg", "mended").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("c", "pound.cfg", "mended").state()).isEqualTo(State.PROVEN);
     cluster.awaitConvergence(List.of("a", "b", "c"));
     taken.countDown();
   }
@@ -520,7 +520,7 @@ class FileSetsTest {
   @Test
   void autoPublishesEditsAndWarnsWhenOnlyOneCopyExists() throws Exception {
     startCluster(true, "a", "b", "w");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("b").edit("index", "hello again");
     awaitThat(
@@ -528,7 +528,7 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b"));
 
     cluster.kill("b");
-    cluster.publish("a", "page", "by one alone");
+    cluster.editAndPublish("a", "page", "by one alone");
     awaitThat("it is said", () -> warningCodes("a").contains("files-one-copy"));
     cluster.restart("b");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -538,15 +538,15 @@ class FileSetsTest {
   @Test
   void memberRefusingLiveVersionKeepsItsFilesAndReportsWhy() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
-    assertThat(cluster.publish("a", "page", "refuse c").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "page", "refuse c").state()).isEqualTo(State.PROVEN);
     cluster.restart("c");
     awaitThat("it is said", () -> warningCodes("a").contains("files-behind"));
     assertThat(cluster.host("c").liveFiles()).containsOnlyKeys("index");
     awaitReadiness("c", "cannot be applied");
-    cluster.publish("a", "page", "good");
+    cluster.editAndPublish("a", "page", "good");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     awaitReadiness("c", "");
   }
@@ -554,8 +554,8 @@ class FileSetsTest {
   @Test
   void restoresOldVersionsAndDryRunChangesNothing() throws Exception {
     startCluster(false, "a", "b", "c");
-    FileSetVersion first = cluster.publish("a", "index", "one");
-    cluster.publish("a", "index", "two");
+    FileSetVersion first = cluster.editAndPublish("a", "index", "one");
+    cluster.editAndPublish("a", "index", "two");
     cluster.host("a").edit("index", "three");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
         .succeedsWithin(AWAIT_TIMEOUT)
@@ -585,14 +585,14 @@ class FileSetsTest {
   @Test
   void installsPeersVersionAfterSameEditWasDryRunAndRevertedLocally() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "one");
+    cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("a").edit("index", "two");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
         .succeedsWithin(AWAIT_TIMEOUT);
     cluster.host("a").edit("index", "one");
     cluster.awaitCurrentVersion("b");
-    cluster.publish("b", "index", "two");
+    cluster.editAndPublish("b", "index", "two");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "two");
   }
@@ -600,7 +600,7 @@ class FileSetsTest {
   @Test
   void restoresLastKnownVersionWithoutQuorum() throws Exception {
     startCluster(false, "a", "b", "c");
-    cluster.publish("a", "index", "hello");
+    cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("b");
     cluster.kill("c");
@@ -623,7 +623,7 @@ class FileSetsTest {
         bytes++) {
       cluster.host("a").edit("large" + bytes, "x".repeat(bytes));
     }
-    cluster.publish("a", "larger", "x".repeat(3 * FileSetPeerRequest.CHUNK_BYTES));
+    cluster.editAndPublish("a", "larger", "x".repeat(3 * FileSetPeerRequest.CHUNK_BYTES));
     cluster.awaitConvergence(List.of("a", "b"));
     assertThat(cluster.host("b").liveFiles()).isEqualTo(cluster.host("a").liveFiles());
   }
@@ -631,7 +631,7 @@ class FileSetsTest {
   @Test
   void servesBlobsOnlyToMembersOfTheFileSet() throws Exception {
     startCluster(false, "a", "b", "w");
-    FileSetVersion version = cluster.publish("a", "key", "secret");
+    FileSetVersion version = cluster.editAndPublish("a", "key", "secret");
     Hash key = Hash.of(Bytes.utf8("secret").toArray());
     byte[] request =
         FileSetPeerRequest.chunkRequest(SET, version.manifest(), key, 0).encode().toArray();

@@ -126,7 +126,7 @@ final class FilesCluster implements AutoCloseable {
    * Writes a file on the given member, publishes a version, and waits until the rollout has
    * succeeded or failed.
    */
-  FileSetVersion publish(String by, String path, String text) {
+  FileSetVersion editAndPublish(String by, String path, String text) {
     host(by).edit(path, text);
     return publish(by).orTimeout(30, TimeUnit.SECONDS).join();
   }

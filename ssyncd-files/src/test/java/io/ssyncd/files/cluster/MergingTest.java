@@ -35,7 +35,7 @@ class MergingTest {
 
   private void startCluster(boolean auto) throws Exception {
     cluster = new FilesCluster(directory, auto, "a", "b", "c", "w").start();
-    cluster.publish("a", "index", "first");
+    cluster.editAndPublish("a", "index", "first");
     cluster.awaitConvergence(HOLDERS);
   }
 
@@ -63,7 +63,7 @@ class MergingTest {
 
   private void createConflictOnMemberB() {
     cluster.host("b").edit("index", "of b");
-    cluster.publish("a", "index", "of a");
+    cluster.editAndPublish("a", "index", "of a");
     awaitConflictCopyWarning(
         "on b, the edit of index", "changed the same path", "/srv/web/aside/0/index");
   }
@@ -75,7 +75,7 @@ class MergingTest {
         "all warn",
         () ->
             ALL.stream().noneMatch(member -> warningTexts(member, "files-not-started").isEmpty()));
-    cluster.publish("a", "index", "first");
+    cluster.editAndPublish("a", "index", "first");
     awaitWarningCleared("files-not-started");
   }
 
@@ -117,7 +117,7 @@ class MergingTest {
     startCluster(false);
     createConflictOnMemberB();
     cluster.awaitCurrentVersion("c");
-    cluster.publish("c", "index", "of b");
+    cluster.editAndPublish("c", "index", "of b");
     awaitWarningCleared("files-displaced");
   }
 
@@ -141,8 +141,8 @@ class MergingTest {
     startCluster(false);
     cluster.kill("b");
     cluster.host("b").edit("index", "step 1");
-    cluster.publish("a", "index", "step 1");
-    cluster.publish("a", "index", "step 2");
+    cluster.editAndPublish("a", "index", "step 1");
+    cluster.editAndPublish("a", "index", "step 2");
     cluster.restart("b");
     cluster.awaitConvergence(HOLDERS);
     awaitThat(
@@ -156,7 +156,7 @@ class MergingTest {
     startCluster(false);
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
-    assertThat(cluster.publish("a", "index", "crash c").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.BACK);
     awaitConflictCopyWarning("on a, the edit of index", "rolled back");
     awaitConflictCopyWarning("on b, the edit of index", "rolled back");
     assertThat(cluster.host("b").liveFiles())
@@ -168,7 +168,7 @@ class MergingTest {
   void editsThatFailTheCheckDoNotBlockAVersionAndNeverReachTheService() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "refuse b");
-    assertThat(cluster.publish("a", "index", "second").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.PROVEN);
     awaitConflictCopyWarning("on b, the edit of draft", "did not pass the check");
     assertThat(cluster.host("b").filesLoadedByService()).isEqualTo(Map.of("index", "second"));
   }
@@ -177,7 +177,7 @@ class MergingTest {
   void localEditsThatBreakReloadAreMovedToConflictCopies() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "crash b");
-    assertThat(cluster.publish("a", "index", "second").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.BACK);
     awaitConflictCopyWarning("on b, the edit of draft", "could not reload");
     cluster.awaitConvergence(HOLDERS);
   }
@@ -185,7 +185,7 @@ class MergingTest {
   @Test
   void restoreCommandsWarnAboutOverwrittenLocalEdits() throws Exception {
     startCluster(false);
-    cluster.publish("a", "index", "second");
+    cluster.editAndPublish("a", "index", "second");
     cluster.awaitCurrentVersion("b");
     cluster.host("b").edit("one", "draft");
     assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);

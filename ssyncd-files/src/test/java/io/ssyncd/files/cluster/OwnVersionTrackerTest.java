@@ -26,7 +26,7 @@ class OwnVersionTrackerTest {
   @BeforeEach
   void setUp() throws Exception {
     cluster = new FilesCluster(directory, false, "a", "b", "c").start();
-    cluster.publish("a", "index", "first");
+    cluster.editAndPublish("a", "index", "first");
     cluster.awaitConvergence(List.of("a", "b", "c"));
   }
 
@@ -63,7 +63,7 @@ class OwnVersionTrackerTest {
     proposeOnBAndCrash("second", State.PROVEN);
     cluster.host("b").edit("index", "first");
     if (anotherVersionFollows) {
-      assertThat(cluster.publish("a", "page", "new").state()).isEqualTo(State.PROVEN);
+      assertThat(cluster.editAndPublish("a", "page", "new").state()).isEqualTo(State.PROVEN);
     }
     cluster.restart("b");
     awaitThat("b follows", () -> cluster.host("b").version() == cluster.host("a").version());

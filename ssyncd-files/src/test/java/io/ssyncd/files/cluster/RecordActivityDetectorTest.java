@@ -17,7 +17,7 @@ class RecordActivityDetectorTest {
       AtomicLong nanos = new AtomicLong();
       RecordActivityDetector traffic =
           new RecordActivityDetector(cluster.nodes.node("a").table(), nanos::get);
-      cluster.publish("a", "main", "one");
+      cluster.editAndPublish("a", "main", "one");
       assertThat(traffic.getAsBoolean()).isFalse();
 
       cluster.nodes.farmEndpoint("a").putRecord(TestCluster.session("client", 1));

@@ -92,7 +92,7 @@ class ConvergeTest {
   private static void applyRandomChanges(Path root, SplittableRandom random, int changes) {
     for (int i = 0; i < changes; i++) {
       try {
-        applyRandomChanges(root, random, "r" + i);
+        applyRandomChange(root, random, "r" + i);
       } catch (FileSystemException e) {
         // The skipped change failed because its path was already deleted or its parent is not a
         // directory.
@@ -103,7 +103,7 @@ class ConvergeTest {
     }
   }
 
-  private static void applyRandomChanges(Path root, SplittableRandom random, String text)
+  private static void applyRandomChange(Path root, SplittableRandom random, String text)
       throws IOException {
     Path directory = root.resolve("d" + random.nextInt(6));
     if (random.nextInt(10) == 0) {

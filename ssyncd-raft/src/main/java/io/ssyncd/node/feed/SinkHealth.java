@@ -73,7 +73,7 @@ public final class SinkHealth {
     }
   }
 
-  private void transitionTo(SinkState next, @Nullable Object writeToken) {
+  private void transitionAfterWrite(SinkState next, @Nullable Object writeToken) {
     if (promotionWrite == null || promotionWrite == writeToken) {
       promotionWrite = null;
       transitionTo(next);
@@ -109,7 +109,7 @@ public final class SinkHealth {
     lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
-    transitionTo(complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
+    transitionAfterWrite(complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logRefusals();
   }
 
@@ -165,7 +165,7 @@ public final class SinkHealth {
   /** Records that a write, or the start of ingest after it, failed and will be retried. */
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);
-    transitionTo(SinkState.FAILED, writeToken);
+    transitionAfterWrite(SinkState.FAILED, writeToken);
   }
 
   /**

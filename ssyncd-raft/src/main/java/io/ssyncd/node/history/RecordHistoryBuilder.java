@@ -57,7 +57,7 @@ final class RecordHistoryBuilder {
     if (change.record() != null || liveKeys.isEmpty()) {
       // A delete enters the history only when it removes the last key under which the record
       // exists.
-      addChange(change);
+      appendToHistory(change);
     }
   }
 
@@ -69,10 +69,10 @@ final class RecordHistoryBuilder {
       liveKeys.add(after.key());
       key = after.key();
     }
-    addChange(change);
+    appendToHistory(change);
   }
 
-  private void addChange(RecordChange change) {
+  private void appendToHistory(RecordChange change) {
     SessionRecord before = currentValue;
     SessionRecord after = change.record();
     boolean gone = change.what() != RecordChange.What.PUT && stateKnown && before == null;

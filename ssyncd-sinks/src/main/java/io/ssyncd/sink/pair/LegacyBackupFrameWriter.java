@@ -113,7 +113,7 @@ final class LegacyBackupFrameWriter {
     } else if (mutation instanceof Mutation.Delete delete) {
       sendDelete(delete.key());
     } else {
-      clear(mutation.scope());
+      clearScope(mutation.scope());
     }
   }
 
@@ -147,12 +147,12 @@ final class LegacyBackupFrameWriter {
   void clear(Entry.Operation.Clear clear) throws IOException {
     for (Scope scope : Set.copyOf(sentScopes)) {
       if (scope.kind() == clear.kind() && (clear.scope() == null || scope.equals(clear.scope()))) {
-        clear(scope);
+        clearScope(scope);
       }
     }
   }
 
-  private void clear(Scope scope) throws IOException {
+  private void clearScope(Scope scope) throws IOException {
     if (sentScopes.remove(scope)) {
       if (scope.kind() == Kind.HTTP) {
         PairEncoder.farmCleared(scope.name(), bufferWithSpace());

@@ -96,11 +96,11 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   public static ObjectNode putFields(Fields fields, ObjectNode item) {
-    fields.forEach((name, value) -> putFields(name, value, item));
+    fields.forEach((name, value) -> putField(name, value, item));
     return item;
   }
 
-  private static void putFields(String name, @Nullable Object value, ObjectNode item) {
+  private static void putField(String name, @Nullable Object value, ObjectNode item) {
     if (value instanceof Number number) {
       item.put(name, number.longValue());
     } else if (value instanceof Boolean is) {

@@ -77,11 +77,11 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
   public synchronized void reconfigure(Settings.Control next) throws IOException {
     mainSocket.updatePermissions(next.mode(), next.group());
     control = next;
-    reconfigure(ControlAccessRole.VIEWERS, next.viewers());
-    reconfigure(ControlAccessRole.SECRETS, next.secrets());
+    reconfigureRoleSocket(ControlAccessRole.VIEWERS, next.viewers());
+    reconfigureRoleSocket(ControlAccessRole.SECRETS, next.secrets());
   }
 
-  private void reconfigure(ControlAccessRole role, Optional<String> group) throws IOException {
+  private void reconfigureRoleSocket(ControlAccessRole role, Optional<String> group) throws IOException {
     ControlSocket socket = roleSockets.get(role);
     if (socket != null && group.isPresent()) {
       socket.updatePermissions(ControlSocket.GROUP_ACCESS_MODE, group);

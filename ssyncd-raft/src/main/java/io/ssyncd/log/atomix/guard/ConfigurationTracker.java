@@ -102,7 +102,7 @@ public final class ConfigurationTracker {
   }
 
   /** Adopts the Raft configurations among the entries that were just appended. */
-  void adopt(AppendRequest request) {
+  void adoptAppendedConfigurations(AppendRequest request) {
     long index = request.prevLogIndex();
     for (RaftLogEntry entry : request.entries()) {
       index++;

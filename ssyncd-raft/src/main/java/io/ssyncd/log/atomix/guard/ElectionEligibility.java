@@ -154,7 +154,7 @@ public final class ElectionEligibility {
     }
     return callOnRaftThread(
         () -> {
-          configurations.adopt(request);
+          configurations.adoptAppendedConfigurations(request);
           return response;
         });
   }
