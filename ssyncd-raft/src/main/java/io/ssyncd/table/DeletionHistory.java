@@ -47,7 +47,8 @@ final class DeletionHistory {
     }
   }
 
-  private void recordDeletions(List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
+  private void recordDeletions(
+      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
           && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {

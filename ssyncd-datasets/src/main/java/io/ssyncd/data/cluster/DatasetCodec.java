@@ -24,10 +24,11 @@ import org.jspecify.annotations.Nullable;
  * DataOutput#writeUTF}.
  *
  * <pre>
- * catalogue:  epoch i64 | live | liveId | origin | n u8, generation[n] | n u8, copy[n]
- * copy:       member | holds? | diverged u8 | needs? | seenMs i64
- * generation: epoch i64 | number i64 | id | digest i64 | takenMs i64 | currentMs i64 | written i64
- * x?:         0 u8, or 1 u8 | x
+ * catalogue:  epoch i64 | liveMember | liveId | origin | n u8, generation[n] | n u8, replica[n]
+ * replica:    member | newestComplete | diverged u8 | pinned | lastContactMs i64
+ * generation: epoch i64 | number i64 | id | digest i64 | takenMs i64 | confirmedMs i64
+ *             | totalWrittenBytes i64
+ * newestComplete, pinned: 0 u8 if absent, otherwise 1 u8 | generation
  * parts:      n u16, (path | id | n u16, base[n] | n u8, (property | value)[n])[n]
  * </pre>
  */

@@ -81,8 +81,8 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   /**
-   * Requests the previous leader to take the dataset offline for the leader of {@code epoch}.
-   * Returns the previous leader's final snapshot generation, if any, ready to be pulled.
+   * Asks the member on which the dataset was live to take it offline for the leader of {@code
+   * epoch}. Returns that member's final snapshot generation, if any, ready to be pulled.
    */
   Optional<OfferedGeneration> requestRelease(long epoch, DatasetCatalogue catalogue)
       throws IOException {

@@ -354,12 +354,10 @@ final class BtrfsDriver implements DatasetDriver {
    * to disk before the data.
    */
   private void createAtomically(GenerationName name, SnapshotCreator creation) throws IOException {
-    if (Files.exists(
-        snapshotPath(name),
-        LinkOption
-            // Fail early if the snapshot already exists. Otherwise the ".partial" marker file that
-            // this method creates would cause the existing snapshot to be deleted as incomplete.
-            .NOFOLLOW_LINKS)) {
+    // Fail early if the snapshot already exists. Otherwise the ".partial" marker file would cause
+    // the existing snapshot to be deleted as incomplete.
+    if (Files.exists(snapshotPath(name), LinkOption.NOFOLLOW_LINKS)) {
+
       throw new FileAlreadyExistsException(snapshotPath(name).toString());
     }
     Path marker = Files.createFile(Path.of(snapshotPath(name) + PARTIAL_SUFFIX));

@@ -64,8 +64,7 @@ final class ZfsReceive {
    * dataset that is still incomplete.
    */
   void receiveFull(String dataset) throws IOException {
-    pool.zfs.runWithInput(
-        buildReceiveArguments(dataset), to -> from.writeSendStream(request, to));
+    pool.zfs.runWithInput(buildReceiveArguments(dataset), to -> from.writeSendStream(request, to));
   }
 
   /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */

@@ -247,8 +247,7 @@ final class TestDisk {
           }
 
           @Override
-          public void writeSendStream(StreamRequest request, OutputStream to)
-              throws IOException {
+          public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
             ByteArrayOutputStream stream = new ByteArrayOutputStream();
             offer.writeSendStream(request, stream);
             pulledBytes.addAndGet(stream.size());

@@ -15,9 +15,9 @@ import java.io.UncheckedIOException;
  * are encoded by {@link DataOutputStream#writeUTF}.
  *
  * <pre>
- * entry: version u8 = 1 | type u8 | set | by type
- * 1:     after i64 | manifest[32] | author | note | keep u8 | dry run u8
- * 2:     version i64 | state u8 (2 live, 3 proven, 4 back, 5 dropped) | why
+ * entry:  format u8 = 1 | type u8 | file set name | the fields of the type
+ * type 1: after i64 | manifest[32] | author | note | keep u8 | dry run u8
+ * type 2: version i64 | state u8 (2 LIVE, 3 PROVEN, 4 BACK, 5 DROPPED) | reason
  * </pre>
  */
 sealed interface FileSetLogEntry {

@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
  * FileSetPeerRequest.Kind#STATES} encodes all of the member's file sets:
  *
  * <pre>
- * answer:   n u8, each: set | live i64 | whole u8 | digest | read | readMs i64
- *           | prepared progress | reloaded progress | setup | text
+ * response: n u8, each: name | liveVersion i64 | matchesVersion u8 | digest | read | lastScanMs i64
+ *           | prepared progress | reloaded progress | settingsDigest | problem
  *           then, for each set in the same order: displaced | withheld
- * digest, read: 0 u8, or 1 u8 and hash[32]
- * progress: version i64 | state u8 | done i32 | why
+ * digest, read: 0 u8 if absent, otherwise 1 u8 | hash[32]
+ * progress: version i64 | state u8 | done i32 | reason
  * </pre>
  *
  * <p>Release 1.0.0 neither sends nor reads the part after the last set.

@@ -25,9 +25,9 @@ import java.util.function.Consumer;
  * all members, including witnesses. Any thread may read it.
  *
  * <pre>
- * snapshot: version u8 = 1 | n u8, set[n]
+ * snapshot: format u8 = 1 | n u8, set[n]
  * set:      name | keep u8 | dry run u8 | n u8, version[n]
- * version:  number i64 | base i64 | manifest[32] | author | note | atMs i64 | state u8 | why
+ * version:  number i64 | base i64 | manifest[32] | author | note | atMs i64 | state u8 | reason
  * </pre>
  */
 final class FileSetVersionTable implements StateMachine {

@@ -15,8 +15,8 @@ import java.util.Map;
  * KB. The file is named after the hash of its index. The format is big-endian:
  *
  * <pre>
- * pack:  table | contents[n]
- * table: n u32 | (hash[32] | length u32)[n]
+ * pack:  index | blob[n]
+ * index: n u32 | (hash[32] | length u32)[n]
  * </pre>
  *
  * Not thread-safe.

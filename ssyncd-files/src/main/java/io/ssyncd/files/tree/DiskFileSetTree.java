@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code live}: the installed version and its manifest
- *   <li>{@code journal}: the version being installed; an interrupted switch is completed on the
- *       next access
+ *   <li>{@code journal}: the version being installed and its manifest; an interrupted switch is
+ *       completed on the next access
  *   <li>{@code plan}: how that switch treats local edits
  *   <li>{@code VERSION/}: a staged version
  *   <li>{@code outgoing}: the file that a switch has just replaced; {@code outgoing.path} gives its

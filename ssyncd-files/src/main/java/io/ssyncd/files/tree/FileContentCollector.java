@@ -88,9 +88,7 @@ final class FileContentCollector {
         BlobStore.Batch batch = blobs.newBatch()) {
       for (TreeEntry entry : live.entries.values()) {
         Hash hash = entry.hash();
-        if (hash != null
-            && missing.contains(hash)
-            && storeFile(tree, entry.path(), hash, batch)) {
+        if (hash != null && missing.contains(hash) && storeFile(tree, entry.path(), hash, batch)) {
           missing.remove(hash);
         }
       }

@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
  *   <li>WRITING to VERIFIED: all sinks are written and the services are ready.
  *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After the deadline,
  *       WRITING also moves to INGESTING, for the written sinks only.
- *   <li>INGESTING back to VERIFIED or WRITING: the quorum or the VIP is lost.
+ *   <li>INGESTING to VERIFIED: the quorum or the VIP is lost. The state returns to WRITING instead
+ *       if the promotion has not been verified yet.
  *   <li>Any leader state to DRAINING: leadership is lost, or another OPEN entry or a restore ends
  *       the epoch.
  *   <li>DRAINING to FOLLOWER: all writes have stopped. A member that still leads moves to ELECTED

@@ -45,7 +45,8 @@ final class ControlSocketFile {
    * @param role the access level that the socket grants
    * @param path the socket path; a missing directory is created and a stale socket is replaced
    * @param mode the socket's permissions
-   * @param group the group that owns the socket; empty for the daemon's group
+   * @param group the group that owns the socket, or empty for the daemon's group; with the role
+   *     {@code GROUP}, it also owns a newly created directory
    * @throws IOException if the path is not a socket, or a running daemon uses the path
    */
   static ServerSocketChannel listen(

@@ -81,7 +81,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     reconfigureRoleSocket(ControlAccessRole.SECRETS, next.secrets());
   }
 
-  private void reconfigureRoleSocket(ControlAccessRole role, Optional<String> group) throws IOException {
+  private void reconfigureRoleSocket(ControlAccessRole role, Optional<String> group)
+      throws IOException {
     ControlSocket socket = roleSockets.get(role);
     if (socket != null && group.isPresent()) {
       socket.updatePermissions(ControlSocket.GROUP_ACCESS_MODE, group);

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends a new commit index to the followers immediately. Atomix sends it only with the next entries
  * or heartbeat, so in an idle cluster a follower would learn of a commit half a heartbeat interval
- * late on average.
+ * late on average. Each proposal made on a follower would wait that long for its result.
  *
  * <p>Triggering an Atomix heartbeat would delay later entries. This class therefore sends its own
  * empty AppendEntries request, with prevLogIndex set to the commit index. A follower that lacks

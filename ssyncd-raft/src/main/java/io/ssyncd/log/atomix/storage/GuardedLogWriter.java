@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 /**
  * Intercepts every append to and truncation of the Raft log. It marks the log as needing a sync,
  * and keeps space allocated through {@link SegmentPreallocator}. Before a truncation it lowers the
- * stored acknowledged index. Only an append from a leader of a newer term truncates the log (Raft
- * paper, section 5.3).
+ * stored acknowledged index. Only a leader's append truncates the log, and that leader's term is
+ * newer than the terms of the removed entries (Raft paper, section 5.3).
  *
  * <p>Runs on the Raft thread.
  */
@@ -89,8 +89,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
     try {
       appended = delegate.append(entry);
     } catch (StorageException.TooLarge e) {
+      // Rethrow without halting, because an oversized entry fails only its own proposal.
       counters.tooLarge.increment();
-      throw e; // Rethrow without halting, because an oversized entry fails only its own proposal.
+      throw e;
     } catch (StorageException | InternalError e) {
       // The disk is probably full; the JVM reports SIGBUS in a mapped file as an InternalError.
       // Halt, because Atomix would remain the leader without responding to any request.
@@ -127,7 +128,8 @@ public final class GuardedLogWriter extends RaftLogWriter {
   /**
    * Discards the local log and restarts it at the given index. Does nothing if all entries before
    * that index are present and committed. Atomix calls this on a follower when the leader sends
-   * entries from the start of the leader's log.
+   * entries from the start of the leader's log. Keeping committed entries is safe, because they are
+   * identical in both logs.
    *
    * <p>The log reader that Atomix's Raft roles share is reset too, because its segment may have
    * been closed (see {@link ReaderSafeCompaction}). Atomix itself moves the state machine's reader.
