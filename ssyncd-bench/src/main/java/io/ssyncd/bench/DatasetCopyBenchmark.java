@@ -69,8 +69,8 @@ final class DatasetCopyBenchmark {
   }
 
   private static DaemonCluster createCluster(Path round, List<DataHost> disks, CopyMethod method) {
-    // All Raft logs and dataset replicas share one disk. The long election timeout makes a stalled
-    // fsync show as latency instead of causing an election.
+    // Use a long election timeout, because all Raft logs and dataset replicas share one disk, so an
+    // fsync can stall. A stall should appear as latency, and should not cause an election.
     ClusterSpec spec =
         SystemBench.threeMemberSpec(round)
             .enableTls()
@@ -107,8 +107,8 @@ final class DatasetCopyBenchmark {
     CompletableFuture<Double> copied =
         runInBackground(() -> copyDatasetToFollowers(cluster.members(), leader, disks, method))
             .thenApply(unused -> LatencyBenchmark.secondsSince(start));
-    // Measure latency one second at a time, because samples taken after the copy has finished would
-    // improve the percentiles.
+    // Measure latency in one-second runs, and stop as soon as the copy has finished. Samples taken
+    // after the copy would make the percentiles look too good.
     LatencySamples latencyDuringCopy = new LatencySamples(new long[0]);
     for (int i = 0; !copied.isDone(); i++) {
       latencyDuringCopy = latencyDuringCopy.concat(latency.measure("copy" + i, RATE, 1).toAll());

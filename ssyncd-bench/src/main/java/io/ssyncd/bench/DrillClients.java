@@ -99,8 +99,8 @@ final class DrillClients {
   }
 
   /**
-   * Returns how many clients of the test case's farm may legitimately move to another backend,
-   * because the pound.cfg change under test does not preserve the backend that they reached first.
+   * Returns how many clients may change backends without failing the test case. A client may change
+   * backends if the tested pound.cfg edit does not preserve the client's original backend.
    */
   long countAllowedToMove(FarmChange change) {
     return first.entrySet().stream()

@@ -66,8 +66,8 @@ final class EtcdPutClient implements AutoCloseable {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
     to.writeBytes(
         new byte[] {
-          // The HPACK static table indexes of ":method: POST", ":scheme: http" and the header name
-          // ":path".
+          // These three bytes refer to the static table of HPACK (HTTP/2 header compression). They
+          // encode ":method: POST", ":scheme: http" and the header name ":path".
           (byte) 0x83, (byte) 0x86, 0x04
         });
     writeHpackString(to, "/etcdserverpb.KV/Put");

@@ -83,8 +83,8 @@ final class FailoverBenchmark {
   }
 
   /**
-   * Records the longest gap between two responses that ends after the crash. Returns the time at
-   * which the gap began.
+   * Records the outage duration, which is the longest gap between two consecutive client responses.
+   * Gaps that ended before the crash are ignored. Returns the time at which the outage began.
    */
   private static Instant recordLongestOutage(
       List<FailoverClients.Response> responses, Instant crashTime, BenchmarkResults results) {

@@ -107,7 +107,7 @@ final class FailoverCluster implements AutoCloseable {
     return service.backends().get(client % BACKENDS);
   }
 
-  /** Selects the release that all daemons run from their next start. */
+  /** Selects the ssyncd version that each daemon runs from its next start. */
   FailoverCluster withRelease(Distribution release) {
     cluster.members().forEach(member -> member.install(release));
     return this;
@@ -119,8 +119,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Restarts a member's daemon with another release while its Pound keeps running. Waits until the
-   * member is healthy and some balancer serves clients.
+   * Restarts a member's daemon with another ssyncd version, while the member's Pound keeps running.
+   * Waits until the member is healthy and some balancer serves clients.
    */
   void restartWithRelease(DaemonMember member, Distribution release) {
     System.err.println("bench: " + member.name() + " gets " + release.home());
@@ -211,9 +211,9 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Returns whether the standby has replicated all sessions. If the standby's ssyncd version writes
-   * sessions to the local Pound continuously, those writes must also have caught up and been
-   * verified.
+   * Returns whether the standby has replicated all sessions. Some ssyncd versions also write the
+   * sessions continuously to the standby's own Pound. With such a version, those writes must be
+   * complete and verified too.
    */
   private boolean isStandbyInSync(DaemonMember standby) {
     return standby
@@ -254,8 +254,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /**
-   * Waits until a new leader serves clients. Returns the latest entry of {@code failovers} in that
-   * leader's status.
+   * Waits until a new leader serves clients. Returns the JSON description of this failover, which
+   * is the newest entry of the {@code failovers} array in the new leader's status.
    */
   JsonNode awaitFailover() {
     return cluster.await(

@@ -25,9 +25,9 @@ final class FileSetInitialSyncBenchmark {
   private static final int RATE = Integer.getInteger("ssyncd.bench.rate", 1_000);
 
   /**
-   * The duration of the warm-up, and of the baseline latency measurement without file replication.
-   * The value roughly matches the time that replicating the files takes, because p99 latencies are
-   * comparable only between runs of similar length.
+   * The duration of the warm-up, and also of the baseline run, which measures latency while no
+   * files are replicated. The baseline lasts about as long as the file replication, so that the p99
+   * latencies of the two runs are comparable.
    */
   private static final int SECONDS = 20;
 

@@ -228,7 +228,8 @@ final class LargeDatasetBenchmark {
     long children = 0;
     for (DaemonMember member : cluster.members()) {
       String stat = Files.readString(Path.of("/proc/" + member.daemon().pid() + "/stat"));
-      // After the command name, index 11 is utime, followed by stime, cutime and cstime.
+      // Split /proc/PID/stat after the command name. The CPU times utime, stime, cutime and cstime
+      // are then at the indexes 11 to 14.
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
       daemonTicks += Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
       children += Long.parseLong(fields[13]) + Long.parseLong(fields[14]);

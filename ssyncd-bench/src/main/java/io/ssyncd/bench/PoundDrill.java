@@ -146,8 +146,8 @@ public final class PoundDrill {
 
     printProgress("the files are changed, and some Pounds restarted");
     applyConfigChanges(first);
-    // Look up the leader again, because a leader whose Pound was restarted may have transferred
-    // leadership.
+    // Look up the leader again, because restarting the leader's Pound may have made that member
+    // transfer its leadership.
     DaemonMember second = awaitServingLeader();
     checkClients(
         "restart", second, changes.stream().filter(c -> c.restarted().includesLeader()).toList());
@@ -247,8 +247,8 @@ public final class PoundDrill {
   }
 
   /**
-   * Returns the farms for which a running balancer has replicated fewer sessions than the farm's
-   * listener has clients.
+   * Returns the farms whose replication is incomplete: at least one running balancer holds fewer
+   * sessions than the farm's listener has clients.
    */
   private Set<String> farmsWithMissingSessions() {
     Set<String> missing = new LinkedHashSet<>();

@@ -53,8 +53,8 @@ final class RecentDetectionBenchmark {
                               : Conntrack.OFF)));
       source.start(intake);
       try {
-        // Allow time for ARP resolution, for conntrack to start listening, and for calibration of
-        // the kernel clock.
+        // Before measuring, give ARP time to resolve addresses. ssyncd also needs time to subscribe
+        // to conntrack events and to calibrate its view of the kernel clock.
         TimeUnit.SECONDS.sleep(3);
         long unused = measureDetectionNanos(network, intake, CLIENTS + 1);
         SplittableRandom random = new SplittableRandom(1);
@@ -64,9 +64,9 @@ final class RecentDetectionBenchmark {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
           nanos[i] = measureDetectionNanos(network, intake, i + 1);
-          // Subtract the time from sending the packet until the kernel recorded it in xt_recent,
-          // because ssyncd does not influence that time. The kernel's timestamp is accurate to one
-          // tick.
+          // Compute the packet's transit time, from sending until the kernel recorded the packet in
+          // xt_recent. The transit time is subtracted from the result, because ssyncd cannot
+          // influence it. The kernel's timestamp is accurate to one jiffy.
           long transitMs = kernelLastSeenMs(intake, i + 1) - wall;
           after[i] = Math.max(0, nanos[i] - TimeUnit.MILLISECONDS.toNanos(Math.max(0, transitMs)));
         }

@@ -125,9 +125,9 @@ public final class RecentSinkRates {
    * rate.
    */
   private Rate measureWrite() throws IOException, InterruptedException {
-    // Wait so that this round's timestamps are clearly later than the previous round's. Timestamps
-    // are rounded to kernel ticks and compared with a tolerance, so closer ones would not count as
-    // newer.
+    // Sleep so that the timestamps written in this round are clearly later than those of the
+    // previous round. Timestamps are rounded to kernel ticks and compared with a tolerance, so a
+    // small increase would not count as newer.
     TimeUnit.MILLISECONDS.sleep(25);
     cluster = new TableIntake();
     long now = System.currentTimeMillis();

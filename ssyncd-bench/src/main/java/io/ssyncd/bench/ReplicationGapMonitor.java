@@ -78,8 +78,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Stop the Pound simulator from creating sessions: a new "rate" command cancels the one that is
-    // running.
+    // Stop the Pound simulator's continuous session creation. Any new "rate" command cancels the
+    // running one, so send a minimal "rate" command.
     pound.command("rate 1 1 end");
     pound.command("wait");
     for (WatchStream stream : streams) {

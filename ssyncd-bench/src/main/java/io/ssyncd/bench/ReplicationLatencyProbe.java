@@ -12,14 +12,15 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * Measures, at a steady rate, the latency from a new session in the leader's Pound until all
- * members have applied it.
+ * Measures the latency from a new session in the leader's Pound until all members have applied the
+ * session. Sessions are created at a steady rate.
  *
- * <p>The clock starts at the session's scheduled time, before the command is written to the Pound
- * simulator. It stops when the last of three watch streams has delivered the session to this
- * process. The result therefore includes the overhead of this process. The delay until the
- * simulator has the session is measured separately, so that a pause of this process is not mistaken
- * for a pause of ssyncd.
+ * <p>A measurement starts at the time for which the session's creation was scheduled. It ends when
+ * this process has received the session on the {@code watch} streams of all three members. The
+ * result therefore includes this process's own delays.
+ *
+ * <p>To expose those delays, the time until the Pound simulator has the session is measured
+ * separately.
  */
 final class ReplicationLatencyProbe {
   private static final long NANOS_PER_SECOND = 1_000_000_000L;

@@ -8,8 +8,8 @@ package io.ssyncd.bench;
  */
 record SessionKeyGenerator(String prefix) {
   /**
-   * The total length, in characters, of a generated key whose numeric suffix has six digits, as
-   * most keys in a benchmark do.
+   * The typical length of a generated key, in characters. The length is exact if the key ends in a
+   * six-digit number, as most benchmark keys do.
    */
   static final int LENGTH = 32;
 

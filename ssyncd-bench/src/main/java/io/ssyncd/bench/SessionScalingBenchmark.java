@@ -20,8 +20,8 @@ import java.util.stream.Stream;
  */
 final class SessionScalingBenchmark {
   /**
-   * When the cluster is filled to the next size, the replication rate is measured over at most this
-   * many of the last added sessions.
+   * The maximum number of sessions in one measurement of the replication rate. If the benchmark
+   * adds more sessions to reach the next session count, only the last ones are timed.
    */
   private static final int MAX_TIMED_SESSIONS = 50_000;
 
@@ -158,9 +158,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. One follower
-   * suffices, because the benchmark has killed and restarted the second follower's daemon, after
-   * which its Pound may have stopped sending session events.
+   * Returns whether at least one follower's Pound holds all replicated sessions. The method does
+   * not require both followers, because the benchmark has killed one follower's daemon. That
+   * follower's Pound may have stopped sending session events.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

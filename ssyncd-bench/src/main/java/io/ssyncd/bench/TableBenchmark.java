@@ -60,8 +60,9 @@ public class TableBenchmark {
   private static final int IPV4_BYTES = 4;
 
   /**
-   * The byte offset of the sequence number in an encoded batch of mutations. The number follows the
-   * format version, the entry type, the member name "lb1" and the leader's epoch number.
+   * The byte offset of the sequence number in an encoded log entry. The preceding fields are the
+   * format version (1 byte), the entry type (1), the member name "lb1" (1 + 3) and the number of
+   * the leader's epoch (8).
    */
   private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 

@@ -66,9 +66,9 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Ranks a problem of a member by how badly it would affect a failover to that member; higher is
-   * worse. An unknown impact, which a newer ssyncd version may report, ranks the same as a loss of
-   * replicated state.
+   * Returns a number that says how badly a member's problem would affect a failover to that member.
+   * A higher number is worse. A newer ssyncd may report an impact that this version does not know;
+   * such an impact ranks like a loss of replicated state.
    */
   private static int impactRank(ComponentReadiness subject) {
     return switch (subject.impact()) {
@@ -81,9 +81,9 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Returns one sentence for each known drawback of a failover to a member, such as a delay, for
-   * which the daemon raises no warning. An example is a drawback that the operator's configuration
-   * causes deliberately.
+   * Describes the drawbacks of a failover to each member, such as a delay, in one sentence each.
+   * Only drawbacks that raise no warning are included, for example those that the operator
+   * configured deliberately.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

@@ -135,9 +135,9 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members in maintenance mode; each such member raises one warning in the
-   * status. A warning from ssyncd 1.0.0 does not name the member, so it is counted without checking
-   * reachability.
+   * Counts the reachable members that are in maintenance mode, by counting the status's maintenance
+   * warnings. A warning from ssyncd 1.0.0 does not name its member, so that member is assumed to be
+   * reachable.
    */
   private static long countInMaintenance(ClusterView status) {
     return warnings(status, WarningCatalogue.OUT_OF_SERVICE)

@@ -156,8 +156,9 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setColorScheme(TerminalColours.helpColourScheme());
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
-      GroupedCommandListRenderer.install(
-          line); // Group the command list in the help output only if several commands were loaded.
+      // The help output groups the commands under headings only if more than one command class was
+      // loaded.
+      GroupedCommandListRenderer.install(line);
     }
     configureExitCodes(line);
     return line;

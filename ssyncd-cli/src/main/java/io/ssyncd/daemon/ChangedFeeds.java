@@ -14,10 +14,10 @@ import java.util.function.Predicate;
  */
 record ChangedFeeds(Collection<String> keys) implements Predicate<Feed> {
   /**
-   * Matches the configuration keys that a reload can apply without reopening a connection to Pound
-   * or the kernel. These are {@code enabled}, {@code materialise} and {@code materialise-interval}.
-   * The last two control how a standby continuously writes replicated records to its own Pound or
-   * kernel.
+   * Matches the configuration keys whose change does not require reopening the connection to Pound
+   * or the kernel. These keys end in {@code enabled}, {@code materialise} or {@code
+   * materialise-interval}. The two {@code materialise} keys control a standby's continuous writes
+   * to its own Pound or kernel.
    */
   private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 

@@ -86,8 +86,8 @@ final class DaemonCdsTrainingRun {
     Farm farm = Farm.ofSpec(FARM, "2x600");
     Path poundCfg =
         Files.writeString(memberDirectory.resolve("pound.cfg"), PoundCfgWriter.write(farm));
-    // Backdate pound.cfg, because the simulated Pound runs in this process and would otherwise seem
-    // to have started before its configuration was written.
+    // Backdate pound.cfg, so that the file appears older than the Pound process, as it normally is.
+    // The simulated Pound runs inside this JVM, which started before the file was written.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
     pounds.add(PoundSimulator.start(farm, memberDirectory, PoundSimulator.Options.DEFAULT));
     String config =

@@ -139,9 +139,10 @@ final class DaemonRunner {
           registerFileSetReloads(reload, sets);
         }
       }
-      // Rename the process to "ssyncd" only after the member has started, because keepalived
-      // detects the daemon by that name. An earlier rename could make keepalived mistake "ssyncd
-      // --check" for a running daemon, or trust the stale track file of the previous daemon.
+      // keepalived detects a running daemon by the process name "ssyncd", so set that name only
+      // after the member has started. With an earlier rename, keepalived could mistake "ssyncd
+      // --check" for a running daemon. It could also trust a stale track file that the previous
+      // daemon left behind.
       if (setsProcessName) {
         ProcessName.set("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
@@ -208,8 +209,8 @@ final class DaemonRunner {
       reload.register(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
-            // Apply the new settings only if this member replicates the file set. Any other member
-            // ignores the change and needs no restart.
+            // Apply the reloaded file set settings only if this member replicates the file set. A
+            // member that does not replicate the file set can ignore the change without a restart.
             if (replicatedHere) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }
@@ -311,8 +312,9 @@ final class DaemonRunner {
    * resources.
    */
   private void stopOnSignal(CompletableFuture<Void> stopped) {
-    // Wait for the orderly shutdown even if "ssyncdctl quit" has already begun it. An earlier JVM
-    // exit would disconnect abruptly from Pound, which then stops sending session events.
+    // Block the JVM's exit until the daemon has shut down cleanly, even if "ssyncdctl quit" began
+    // the shutdown. Exiting earlier would drop the connection to Pound abruptly, after which Pound
+    // stops sending session events.
     requestStop();
     stopped.join();
   }

@@ -45,9 +45,9 @@ final class DiskSpaceWait {
   }
 
   /**
-   * Returns whether the free disk space is below the amount needed for a restart, in which case a
-   * full disk probably stopped the member. That amount is 25% above the configured minimum, so the
-   * result holds even if a little space was freed after the stop.
+   * Returns whether the free disk space is too low to restart the member. The daemon also uses this
+   * check to tell whether a full disk stopped the member. The threshold is 25% above the configured
+   * minimum, so a full disk is recognized even if a little space has been freed since.
    */
   boolean isBelowRestartThreshold() {
     return freeBytes() < restartThresholdBytes;

@@ -230,9 +230,10 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Prints the result of {@code --check} for a valid configuration file: any warnings, then a
-   * verdict such as "lb1 is fine". A check that could not run is printed as a note and does not
-   * change the verdict, because scripts may match the verdict's text.
+   * Prints the result of {@code ssyncd --check} for a valid configuration file. Warnings come
+   * first, followed by a summary line such as "lb1 is fine". A check that could not run produces
+   * only a note. Such a check does not change the summary line, because scripts may match that
+   * line.
    */
   private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);
@@ -261,8 +262,9 @@ public final class Main implements Callable<Integer> {
 
   private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, file);
-    // Skip the check of the settings against this host in pair mode (two members without a
-    // configuration file), because that mode takes its addresses from the host's own interfaces.
+    // Check the settings against this host only if they come from a configuration file. Without a
+    // file (two-member pair mode), the addresses come from the host's own interfaces and need no
+    // check.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       log().warn("{}: {}", warning.code(), warning.text());
@@ -299,10 +301,16 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Returns whether a start failure may be temporary, so that systemd should retry. At boot, an IP
-   * address or DNS may become available later, and another daemon may release the data directory or
-   * socket. File system errors such as a full or read-only disk count as temporary; a missing file
-   * or denied access does not.
+   * Returns whether a start failure may be temporary, in which case systemd should retry. These
+   * failures count as temporary:
+   *
+   * <ul>
+   *   <li>An IP address or DNS is not available yet, as during boot.
+   *   <li>Another daemon still holds the data directory or the socket.
+   *   <li>The file system reports an error, such as a full or read-only disk.
+   * </ul>
+   *
+   * <p>A missing file or denied access counts as permanent.
    */
   private static boolean isTransientFailure(@Nullable Throwable cause) {
     return cause instanceof BindException

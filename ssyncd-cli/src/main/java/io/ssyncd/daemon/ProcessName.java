@@ -50,16 +50,15 @@ public final class ProcessName {
   }
 
   /**
-   * Starts a small child process named like the daemon, so that keepalived's process tracking
-   * detects the daemon on Linux before 5.15. Those kernels notify keepalived when a program starts,
-   * but not when a process renames itself through {@code /proc}. The child exits whenever this
-   * process exits.
+   * Starts an idle child process with the daemon's name, so that keepalived can detect the daemon
+   * on Linux before 5.15. Those kernels do not notify keepalived when a process renames itself, but
+   * they do when a program starts. The child exits when this process exits.
    *
-   * @param kernelRelease the kernel release, such as 5.10.0-28-amd64
-   * @param link the symbolic link to re-create and execute, whose file name becomes the process
-   *     name
-   * @return the child, which exits if the caller drops the reference; null if no child is needed or
-   *     the start failed, which is logged
+   * @param kernelRelease the kernel version, such as 5.10.0-28-amd64
+   * @param link the symbolic link to re-create and execute; its file name becomes the child's
+   *     process name
+   * @return the child, or null if none is needed or its start failed, which is logged. The caller
+   *     must keep the reference, or else the child exits.
    */
   static @Nullable Process startMarkerProcessIfNeeded(String kernelRelease, Path link) {
     Matcher release = RELEASE.matcher(kernelRelease);
@@ -69,13 +68,13 @@ public final class ProcessName {
     }
     try {
       if (Files.isSymbolicLink(link)) {
-        // Delete an existing symbolic link instead of executing it, because its target is
-        // untrusted.
+        // Replace a symbolic link that already exists at this path. The link is about to be
+        // executed, and an existing one could point to an untrusted program.
         Files.delete(link);
       }
       Files.createSymbolicLink(link, Path.of("/bin/cat"));
-      // The cat process blocks on its input pipe, and exits when this process dies and the pipe
-      // closes.
+      // The link points to /bin/cat, which stays alive by waiting for input on a pipe from the
+      // daemon. When the daemon dies, the pipe closes and cat exits.
       return new ProcessLauncher(List.of(link.toString()))
           .editEnvironment(Map::clear)
           .discardOutput()

@@ -41,8 +41,8 @@ public final class ReloadHandler implements ControlHandler {
   private final SortedMap<String, String> appliedValues;
 
   /**
-   * The keys whose last change could not be applied. Their effective value is unknown, so the next
-   * reload applies them again.
+   * The configuration keys whose new value could not be applied during a reload. The value in
+   * effect for such a key is unknown, so the next reload applies the key again.
    */
   private final SortedSet<String> failedKeys = new TreeSet<>();
 

@@ -25,8 +25,8 @@ public record Dataset(
   public static final int MAX_PARTS = 256;
 
   /**
-   * Valid dataset names. Dots are not allowed, because a dot separates the dataset name from the
-   * suffix of a preserved copy.
+   * Matches valid dataset names. Dots are forbidden, because ssyncd names its saved copies of a
+   * dataset by appending a dot and a suffix, as in {@code www.lost-7}.
    */
   public static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
 
@@ -49,7 +49,10 @@ public record Dataset(
     this(name, fileSystem, live, copies, List.of());
   }
 
-  /** Returns whether {@link #unreplicated} names a path, or a directory that contains it. */
+  /**
+   * Returns whether {@code path} is at or below one of the configured {@link #unreplicated} paths.
+   * Those paths are relative to {@code directory}.
+   */
   public boolean isKnownUnreplicated(String directory, String path) {
     return unreplicated.stream()
         .anyMatch(known -> (path + "/").startsWith(directory + "/" + known + "/"));

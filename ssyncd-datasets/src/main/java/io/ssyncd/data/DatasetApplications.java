@@ -1,6 +1,9 @@
 package io.ssyncd.data;
 
-/** The applications that use the live datasets on this host. Thread-safe; never blocks. */
+/**
+ * Coordinates with the applications on this host that write to replicated datasets, so that they
+ * run only on the leader. Thread-safe; never blocks.
+ */
 public interface DatasetApplications {
   /**
    * Returns whether the applications were notified that this member is not the leader, and have had

@@ -17,8 +17,9 @@ import org.jspecify.annotations.Nullable;
  */
 public interface DatasetDriver {
   /**
-   * Marks the start of a replication cycle or request. Until the next call, the driver may briefly
-   * cache listings, as long as it changes nothing. Before the first call, it caches nothing.
+   * Signals that a replication cycle or a request is starting. Until the next call, the driver may
+   * briefly cache snapshot listings, provided that it changes nothing on disk. Caching is off
+   * before the first call.
    */
   default void beginCycle() {}
 
@@ -34,8 +35,9 @@ public interface DatasetDriver {
   void recover(long epoch) throws IOException;
 
   /**
-   * Returns the GUID or UUID of the dataset at the live location, or of the one being moved to or
-   * from there. Returns null if there is none.
+   * Returns the ZFS GUID or btrfs UUID of the dataset at the location that applications use. A
+   * dataset that is being moved to or from that location also counts. Returns null if there is no
+   * such dataset.
    */
   @Nullable String liveId() throws IOException;
 
@@ -43,8 +45,8 @@ public interface DatasetDriver {
   List<DatasetSnapshot> snapshots() throws IOException;
 
   /**
-   * Makes the data at the live location the replicated dataset, superseding any existing replica.
-   * Returns the dataset's ID.
+   * Makes the data that already exists at the applications' location the source of replication.
+   * That data supersedes any local replica. Returns the dataset's ID.
    */
   String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
 
@@ -69,8 +71,8 @@ public interface DatasetDriver {
   void takeOffline(long epoch) throws IOException;
 
   /**
-   * Turns the dataset that was taken offline into the replica. Its newest snapshot must contain all
-   * of its data.
+   * Turns the formerly writable dataset into this member's read-only replica. The caller must first
+   * call {@link #takeOffline} and take a snapshot that contains all data.
    */
   void convertToReplica(long epoch) throws IOException;
 
@@ -83,14 +85,14 @@ public interface DatasetDriver {
   void rewind(@Nullable GenerationName to, long epoch) throws IOException;
 
   /**
-   * Prepares the replica's newest snapshot to become the live dataset. Returns the future value of
-   * {@link #liveId}.
+   * Prepares to make the replica's newest snapshot writable for applications. Returns the ID that
+   * {@link #liveId} will report after {@link #goLive}.
    */
   String prepareToGoLive(GenerationName newest, long epoch) throws IOException;
 
   /**
-   * Moves the prepared or offline dataset to the live location, and verifies that it is accessible
-   * there.
+   * Makes the dataset available to applications: moves it to their configured location and verifies
+   * that it is accessible. Follows {@link #prepareToGoLive} or {@link #takeOffline}.
    */
   void goLive(long epoch) throws IOException;
 
@@ -106,13 +108,15 @@ public interface DatasetDriver {
   void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
   /**
-   * Removes the given snapshots from replication. A snapshot is destroyed only if a later snapshot
-   * supersedes it, or if {@link #takeSnapshot} has just found it identical to its base. Otherwise
-   * the snapshot becomes a preserved copy, which is kept until an operator drops it. Snapshots on
-   * which a preserved copy depends are not destroyed.
+   * Prunes the given snapshots without losing data.
    *
-   * @param bases the snapshots at which other members' incremental transfers start; they stay
-   *     usable as bookmarks if the file system supports that
+   * <p>A snapshot is destroyed if a later snapshot supersedes it, or if {@link #takeSnapshot} has
+   * just found it identical to its base. Any other snapshot becomes a preserved copy, which stays
+   * on disk until an operator drops it. A snapshot on which a preserved copy depends is never
+   * destroyed.
+   *
+   * @param bases the snapshots that other members need for incremental transfers; they are kept as
+   *     bookmarks if the file system supports bookmarks
    */
   void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
 

@@ -5,12 +5,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The name of a dataset generation (a replicated snapshot), such as {@code 7-812}. The name does
- * not depend on clocks or time zones.
+ * The name of a dataset generation (a replicated snapshot), written as epoch and number, such as
+ * {@code 7-812}. The name does not depend on clocks or time zones.
  *
- * @param epoch the Raft log index at which the leader that took the snapshot began to lead; 0 for a
- *     snapshot taken only for a preserved copy
- * @param number greater than the number of every ancestor generation
+ * @param epoch identifies the leader that took the snapshot, by the Raft log index at which its
+ *     leadership began; 0 for a local snapshot that only saves unreplicated data
+ * @param number a sequence number, greater than that of every snapshot from which this one descends
  */
 public record GenerationName(long epoch, long number) {
   private static final Pattern SNAPSHOT_NAME =

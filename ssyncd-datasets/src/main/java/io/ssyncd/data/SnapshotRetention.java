@@ -6,9 +6,9 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A retention policy that keeps the newest generation in each of the last N seconds, minutes, hours
- * and days (UTC). Only periods that contain a generation count, so neither an idle month nor a
- * clock jump empties the history.
+ * A retention policy that keeps one snapshot, the newest, for each of the last N seconds, minutes,
+ * hours and days (UTC). Periods without a snapshot are skipped when counting. An idle month or a
+ * clock jump therefore does not delete the history.
  */
 public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
   /** The maximum number of generations that a dataset retains. */

@@ -54,8 +54,8 @@ public interface BlobStore {
   long size(Hash hash);
 
   /**
-   * Throttles the CPU and disk use of this store, and of the file set directories that use it,
-   * whenever {@code hasTraffic} returns true.
+   * Sets the condition for throttling. While {@code hasTraffic} returns true, this store and the
+   * file set directories that use it limit their CPU and disk use.
    */
   void throttleWhile(BooleanSupplier hasTraffic);
 

@@ -1,15 +1,16 @@
 package io.ssyncd.files;
 
 /**
- * A local edit that was overwritten when a version was installed. It is either file content with a
- * conflict copy, or an undone deletion or permission change without a copy.
+ * A local edit that was overwritten when a file set version was installed. Overwritten file content
+ * is saved in a backup file (a conflict copy). A reverted deletion or permission change has no such
+ * copy.
  *
  * @param path the edited path, relative to the file set's directory
- * @param copy the path of the conflict copy, relative to that directory; empty for an undone change
+ * @param copy the path of the conflict copy, relative to that directory; empty if there is no copy
  * @param base the version that the directory held before, or 0 for none
  * @param version the version that overwrote the edit
- * @param undone the {@link UndoneChanges#describeOwnerAndMode} that the user had given the path;
- *     empty if there is a copy
+ * @param undone the owner and mode that the user had set, formatted by {@link
+ *     UndoneChanges#describeOwnerAndMode}; empty if there is a copy
  */
 public record DisplacedEdit(
     String path, String copy, Cause cause, long base, long version, String undone) {

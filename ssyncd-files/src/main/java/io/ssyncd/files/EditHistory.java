@@ -46,9 +46,9 @@ public final class EditHistory {
   }
 
   /**
-   * Discards the remembered contents of a path up to and including the content that the installed
-   * (base) version has. If a later version reverts the file to one of the discarded contents, that
-   * then counts as a new change.
+   * Trims a path's edit history: finds the entry that matches the installed (base) version, and
+   * removes that entry and all older ones. A later version that restores one of the removed
+   * contents then counts as a new change.
    */
   private static void discardHistoryUpToBaseContent(
       Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {

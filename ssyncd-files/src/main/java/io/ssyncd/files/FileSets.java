@@ -51,8 +51,9 @@ public interface FileSets extends AutoCloseable {
   CompletableFuture<FileSetVersion> restoreLastKnown(String set);
 
   /**
-   * Dismisses a set's conflict copies on all members, which clears the warning {@code
-   * files-displaced}. This member need not hold the set.
+   * Acknowledges a file set's conflict copies (backups of overwritten local edits) on all members,
+   * which clears the warning {@code files-displaced}. Works even if this member does not hold the
+   * file set.
    *
    * @return one result for each member that reported copies
    */

@@ -46,9 +46,9 @@ public interface LocalTree extends AutoCloseable {
   long watchOverflowCount();
 
   /**
-   * Returns whether the result of the last scan is stable enough to publish. That is the case if no
-   * file has changed for the set's {@code settle} time, or if all files that still change are among
-   * the {@link #withheldPaths}. A scan may be due earlier.
+   * Returns whether the last scan is stable enough to publish as a version. It is stable if no file
+   * has changed for the configured {@code settle} time. Files that the scan left out ({@link
+   * #withheldPaths}) may still be changing. A scan can become due before the files are stable.
    */
   boolean isSettled();
 
@@ -123,13 +123,14 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Installs a staged version in the live directory. Overwritten content that belongs to no version
-   * is first saved as a conflict copy, and listed by {@link #displacedEdits}.
+   * Installs a staged version in the directory that the service uses. Local edits that would be
+   * overwritten are first saved as backups (conflict copies), which {@link #displacedEdits} lists.
    *
-   * @param cause decides whether local edits that do not conflict stay in place. They never stay in
-   *     a directory that has held no version, or that has lost most of its files
-   * @param preserveBase whether to save the files of the outgoing version too, because this member
-   *     published that version and its rollout never completed
+   * @param cause the reason for the installation, which decides whether non-conflicting local edits
+   *     are kept. They are never kept on the first installation, or if the directory has lost most
+   *     of its files
+   * @param preserveBase true to also back up the files of the replaced version; needed if this
+   *     member published that version and its rollout never completed
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
@@ -137,9 +138,9 @@ public interface LocalTree extends AutoCloseable {
       throws IOException;
 
   /**
-   * Saves the changes of a rolled-back version as conflict copies from the stored contents, and
-   * lists them in {@link #displacedEdits}. Changes that the directory still has, or that are
-   * already listed, are skipped.
+   * Backs up the files that a rolled-back version had changed, so that those edits are not lost.
+   * The backups (conflict copies) are created from the blob store and listed in {@link
+   * #displacedEdits}. Skips changes that are still in the directory or already listed.
    *
    * @param before the version on which {@code rolledBack} was based
    */
@@ -170,12 +171,13 @@ public interface LocalTree extends AutoCloseable {
   List<DisplacedEdit> displacedEdits() throws IOException;
 
   /**
-   * Deletes the conflict copies (backups of overwritten local edits) that are no longer needed,
-   * because the given successfully rolled-out version has the same content at the same path. A copy
-   * stays if the given version is older than the version that was edited, because the edit may have
-   * been a deliberate revert.
+   * Deletes each conflict copy (a backup of an overwritten local edit) whose content the given
+   * version has at the same path. The version must have been rolled out successfully.
    *
-   * @return false if a copy is still open for writing, so that the call must be repeated
+   * <p>A copy is kept if the edit was made on top of a newer version, because the user may have
+   * reverted the file deliberately.
+   *
+   * @return false if a copy is still open for writing; the caller must then retry
    */
   boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException;
 
@@ -209,10 +211,11 @@ public interface LocalTree extends AutoCloseable {
   long liveVersion();
 
   /**
-   * Returns the directories that hold backups of overwritten local edits (conflict copies), newest
-   * first. Each version that overwrote local edits has one directory. Only as many directories as
-   * versions are retained, except that a directory stays while {@link #displacedEdits} lists one of
-   * its copies.
+   * Returns the directories that hold backups of overwritten local edits, newest first. There is
+   * one directory for each version that overwrote edits.
+   *
+   * <p>The number of directories is limited to the number of retained versions. A directory is not
+   * deleted while {@link #displacedEdits} lists one of its backups.
    */
   List<Path> conflictDirectories();
 

@@ -83,16 +83,16 @@ public final class ThreeWayMerge {
       return content;
     }
     if (base == null || base.type() != content.type()) {
-      // The local directory and the incoming version both created this path. If the contents are
-      // equal, use the incoming mode without the group and other permissions that the local file
-      // lacks. If the contents differ, the content that wins keeps its own mode.
+      // This path is new both locally and in the incoming version. If the contents are equal, take
+      // the incoming mode, but grant group and others only the permissions that the local file also
+      // grants. Otherwise keep the mode of the entry whose content was chosen.
       return hasSameContent(local, incoming)
           ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
-    // Take owner, group and mode together from either the local or the incoming entry, because a
-    // mixture could grant access that neither granted. If the local content wins, local changes to
-    // its permissions win too.
+    // Take owner, group and mode from a single entry, because mixing the local and incoming values
+    // could grant access that neither allowed. Use the local values if only they changed, or if
+    // they changed and the local content is kept.
     boolean accessChangedLocally = keepsLocal && !hasSameOwnerAndMode(local, base);
     TreeEntry access =
         accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;

@@ -52,10 +52,9 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // The user created this path locally. Report a lost owner or mode only if the content is
-      // unchanged, because overwritten content is already saved with its mode in a conflict copy.
-      // Do not report lost group and other permissions, because the merge removes those
-      // deliberately.
+      // A user created this path locally. If its content was overwritten, the conflict copy already
+      // preserves the mode, so report nothing. Also do not report removed group or world permission
+      // bits, because the merge removes those deliberately.
       return ThreeWayMerge.hasSameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }

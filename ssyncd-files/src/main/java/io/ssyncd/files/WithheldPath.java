@@ -4,8 +4,9 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * A path whose local state is left out of the file set versions that this host publishes. Those
- * versions repeat the path's entry from the installed version, or omit the path if it is new.
+ * A local path that this host cannot publish at present, such as a file that is still being
+ * written. New file set versions keep the path's previously published state, or omit the path if it
+ * is new.
  *
  * @param path relative to the file set's directory; it contains no control characters, so it is
  *     safe to print

@@ -60,8 +60,8 @@ public final class EntryCodec {
   public static final int VERSION = 1;
 
   /**
-   * The format version of entries whose header lists format extensions (forms). This release
-   * decodes no later version.
+   * The format version of log entries whose header lists the optional features ("forms") that a
+   * member needs to apply them. It is the newest version that this ssyncd release can decode.
    */
   public static final int VERSION_WITH_FORMS = 2;
 
@@ -120,7 +120,10 @@ public final class EntryCodec {
   /** The size in bytes of a purge entry, excluding its scopes, mutations and padding. */
   static final int PURGE_HEADER = 2 + 1 + 2 + 2 + 4;
 
-  /** The smallest batch size limit at which any single mutation still fits. */
+  /**
+   * The lowest allowed size limit for a batch, in bytes. A batch of this size can hold the largest
+   * possible mutation.
+   */
   public static final int MIN_BATCH_BYTES =
       MAX_BATCH_HEADER + 2 + Scope.MAX_TABLE_BYTES + 3 + RecordCodec.MAX_RECORD_BYTES;
 
@@ -130,8 +133,8 @@ public final class EntryCodec {
   private EntryCodec() {}
 
   /**
-   * Returns the format extensions (forms) listed in an encoded entry's header. The set is empty for
-   * a version 1 entry.
+   * Returns the codes of the optional features ("forms") that a member needs to apply an encoded
+   * log entry. They are read from the entry's header. The set is empty for format version 1.
    */
   public static Set<Integer> forms(byte[] entry) {
     if (entry.length < 2 || entry[0] != VERSION_WITH_FORMS) {
@@ -307,8 +310,8 @@ public final class EntryCodec {
   }
 
   /**
-   * Returns the size in bytes of the list of format extensions (features that a member needs to
-   * apply the entry) in a log entry's header, given their number.
+   * Returns how many bytes a log entry's header needs to list the given number of format
+   * extensions. A format extension is an optional feature that a member needs to apply the entry.
    */
   static int formListSize(int forms) {
     return forms == 0 ? 0 : 1 + forms;

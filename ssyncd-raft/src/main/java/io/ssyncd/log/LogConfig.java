@@ -167,12 +167,13 @@ public record LogConfig(
 
   /**
    * The settings for pair mode, in which two hosts form a cluster without a configured member list.
-   * The first host that asks to join a single-member cluster is added automatically; an operator
-   * must add any others.
+   * A single-member cluster automatically adds the first host that asks to join. An operator must
+   * add any further hosts.
    *
    * @param key the shared key that authenticates members, or empty for no authentication
-   * @param alone whether this start turns the existing data into a new single-member cluster; the
-   *     cluster then has a new name, so former members are rejected
+   * @param alone whether this member leaves its old cluster at startup and forms a new
+   *     single-member cluster with its existing data. The new cluster has another name, so it
+   *     rejects the former members
    */
   public record Pairing(Optional<SharedKey> key, boolean alone) {}
 

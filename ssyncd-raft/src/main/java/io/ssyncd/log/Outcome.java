@@ -22,8 +22,9 @@ public enum Outcome {
   /** The entry was ignored because it could not be decoded. */
   MALFORMED(5),
   /**
-   * The entry was ignored because the state it was based on has changed. Only additional state
-   * machines, such as the one for file sets, return this outcome.
+   * The entry was ignored because the replicated state changed after the entry was prepared, as
+   * when two members publish a file set at once. The main state machine, which holds the sessions,
+   * never returns this outcome.
    */
   CONFLICT(6);
 

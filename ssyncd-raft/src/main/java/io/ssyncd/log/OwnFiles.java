@@ -104,8 +104,8 @@ public final class OwnFiles {
   }
 
   /**
-   * Removes group and other permissions from one file or directory. Symbolic links are skipped. A
-   * failure is only logged, because the parent directory is expected to be private.
+   * Makes one file or directory private by removing all group and world permissions. Symbolic links
+   * are skipped. A failure is only logged, because the parent directory is expected to be private.
    */
   public static void closeOne(Path file) {
     try {

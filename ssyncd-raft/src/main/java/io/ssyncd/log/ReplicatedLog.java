@@ -63,8 +63,9 @@ public interface ReplicatedLog extends AutoCloseable {
   CompletableFuture<Void> snapshot();
 
   /**
-   * Returns the size of a log segment file in bytes. Once this many bytes are committed after an
-   * entry, the next {@link #snapshot} deletes the segment file that contains the entry.
+   * Returns the size in bytes of one Raft log segment file. Log compaction deletes only whole
+   * segments. To erase an entry from disk, commit this many bytes after it and then call {@link
+   * #snapshot}.
    */
   default long fileBytes() {
     return 0;

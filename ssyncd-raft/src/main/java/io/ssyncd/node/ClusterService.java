@@ -27,20 +27,21 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   void start(ClusterLink link);
 
   /**
-   * Called when this member has become the leader and has applied all earlier log entries. The call
-   * runs in parallel with the writing of records to the local proxy and kernel. The member raises
-   * its VRRP priority to take the VIP once the returned stage completes or the promotion deadline
-   * passes.
+   * Called when this member has become the leader and has applied all earlier log entries.
+   * Meanwhile, the node restores the replicated sessions to the local proxy and kernel.
    *
-   * @param epoch the log index of the entry that started this leadership
-   * @param fence reports whether this leadership is still valid
+   * <p>The node raises its VRRP priority to take the VIP only after the returned stage has
+   * completed, or the configured promotion deadline has passed.
+   *
+   * @param epoch the log index of the entry with which this member started its leadership
+   * @param fence tells the service whether this member still holds that leadership
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
 
   /**
-   * Returns short names of the resources that this member could not serve as the leader. The names
-   * must be the same on all members. A non-empty list makes other members preferred as leader. Must
-   * not block.
+   * Returns short names of the resources, such as datasets, that this member could not serve if it
+   * became the leader. All members must use the same name for a resource. If the list is not empty,
+   * other members are preferred as leader. Must not block.
    */
   default List<String> lacks() {
     return List.of();

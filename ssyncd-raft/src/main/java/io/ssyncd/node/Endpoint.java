@@ -35,8 +35,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Passes the leader's {@link #configurationDigest} to this endpoint, repeatedly, for {@link
-   * #readiness}. It is not called while no leader is known. Never blocks.
+   * Tells this endpoint the digest of the leader's proxy configuration (see {@link
+   * #configurationDigest}), so that {@link #readiness} can report a local configuration that
+   * differs. Called repeatedly while a leader is known. Never blocks.
    *
    * @param digest empty if this member is the leader, or if the leader has no digest
    */
@@ -67,23 +68,24 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns whether this endpoint converts and writes the records of {@code other}, a table or map
-   * of a different record kind. For example, after a farm's migration, the nftables endpoint writes
-   * the farm's xt_recent records. If so, a {@link WriteOrder} for this endpoint may include that
-   * table or map. Never blocks.
+   * Returns whether this endpoint also restores the records of {@code other}, a table or map that
+   * belongs to a different record kind. For example, after a farm is migrated from iptables to
+   * nftables, the nftables endpoint converts and writes the farm's xt_recent records. If the result
+   * is true, a {@link WriteOrder} for this endpoint may include {@code other}. Never blocks.
    */
   default boolean takesIn(Scope other) {
     return false;
   }
 
   /**
-   * Tells this endpoint how to recognise tables that a different local endpoint restores, as the
-   * nftables endpoint does with xt_recent tables after a migration. This endpoint should not report
-   * such tables as missing. Called once after this endpoint is opened.
+   * Tells this endpoint which of its tables another local endpoint restores instead. This endpoint
+   * should not report those tables as missing. For example, the nftables endpoint restores a farm's
+   * xt_recent tables after the farm is migrated to nftables. Called once after this endpoint is
+   * opened.
    *
    * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn converts and
-   *     writes} a table's records on promotion. The predicate may be called at any time and never
-   *     blocks
+   *     writes} a table's records when this member becomes the leader. The predicate may be called
+   *     at any time and never blocks
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -93,27 +95,28 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns a warning if the local proxy or kernel is reachable, but would reject some records that
-   * belong there. Otherwise returns empty. A warning makes other members preferred as leader. Never
-   * blocks.
+   * Returns a warning if the local proxy or kernel is reachable, but would reject some of the
+   * replicated records. Otherwise returns empty. While there is a warning, other members are
+   * preferred as leader. Never blocks.
    */
   default Optional<Warning> unprepared() {
     return Optional.empty();
   }
 
   /**
-   * Reports this endpoint's readiness for a failover: whether its proxy runs and responds, and
-   * whether the rules, maps or tables that the replicated records need exist on this host. The node
-   * itself adds the sink's backlog, failed writes and rejected records.
+   * Reports whether this endpoint could take over after a failover. The endpoint checks that its
+   * proxy responds, and that the required firewall rules, maps or tables exist on this host. It
+   * need not check for pending writes, failed writes or rejected records, because the caller does
+   * that.
    *
-   * <p>The node calls this about ten times a second on its own thread, as a leader and as a
-   * follower. It must not block or iterate over the records, and it must reflect a change on the
-   * host within about two seconds.
+   * <p>The node's thread calls this method about ten times a second, on leaders and followers. The
+   * method must not block or iterate over the records. Its result must reflect a change on the host
+   * within about two seconds.
    *
    * @param table the replicated records
-   * @return empty if the endpoint does not report readiness. The node then judges a proxy by its
-   *     connection, {@link SessionSource#isDeaf} and {@link #unprepared}, and regards any other
-   *     kind as ready.
+   * @return empty if the endpoint has no readiness check. A proxy's readiness is then derived from
+   *     its connection state, {@link SessionSource#isDeaf} and {@link #unprepared}. Any other
+   *     endpoint then counts as ready.
    */
   default Optional<Readiness> readiness(TableView table) {
     return Optional.empty();
@@ -123,12 +126,12 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Reports which optional features, such as a farm's source NAT rule, are set up on this host.
    * Never blocks.
    *
-   * <p>Clients depend on such a feature once it exists. A member is therefore not ready for a
-   * failover while it lacks a feature that the leader has, or that all other reachable balancers
-   * have.
+   * <p>A failover to a host without such a feature would affect the clients that rely on it. A
+   * member therefore counts as not ready if it lacks a feature that the leader has, or that all
+   * other reachable balancers have.
    *
-   * @return whether each possible feature is present, keyed by a noun phrase that describes the
-   *     feature to operators. A description has at most 255 bytes and is the same on all members.
+   * @return a map from each feature's description to whether the feature is present. A description
+   *     is a noun phrase for operators, has at most 255 bytes, and is the same on all members.
    */
   default Map<String, Boolean> optionalParts() {
     return Map.of();
@@ -141,9 +144,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void compare(TableView table) {}
 
   /**
-   * Returns an encoded list of the backends and other parts of the local proxy that operators have
-   * enabled or disabled, so that the next leader can apply the same settings. Only endpoints
-   * interpret the encoding. Never blocks.
+   * Returns which backends and other parts of the local proxy an operator has enabled or disabled,
+   * so that the next leader can apply the same settings. The node passes the bytes on unchanged;
+   * only the endpoints decode them. Never blocks.
    *
    * @return empty if the settings are unknown
    */

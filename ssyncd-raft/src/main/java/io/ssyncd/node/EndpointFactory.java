@@ -44,9 +44,9 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns whether this kind's endpoints implement {@link Endpoint#clear} and {@link
-   * Endpoint#forget}. If they do not, a purge reports that the records remain in the local proxy or
-   * kernel.
+   * Returns whether this factory's endpoints can delete records from the local proxy or kernel,
+   * through {@link Endpoint#clear} and {@link Endpoint#forget}. If they cannot, an operator who
+   * purges records is told that the local copies remain.
    */
   default boolean forgets() {
     return false;
@@ -81,18 +81,19 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns display fields for the group to which a record belongs, such as its Pound service
-   * within a farm. Record counts are shown per group, sorted by these fields. This method uses only
-   * the replicated key, and is the fallback when {@link HostRecords#part} finds no local group.
+   * Returns the fields by which records are grouped and sorted when their counts are displayed,
+   * such as a session's Pound service. The fields are derived from the replicated key alone. Used
+   * only if {@link HostRecords#part} finds no group in this host's configuration.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;
   }
 
   /**
-   * Returns the backend to which a record routes its client, based on the replicated record alone.
-   * It is the fallback for {@link HostRecords#target}. The {@code top} command counts records by
-   * backend and ignores {@link Fields#NONE}.
+   * Returns display fields for the backend to which a record routes its client. The fields are
+   * derived from the replicated record alone, and are used if {@link HostRecords#target} finds no
+   * backend in this host's configuration. The {@code top} command counts records by these fields,
+   * and skips records for which the result is {@link Fields#NONE}.
    */
   default Fields targetOf(SessionRecord record) {
     return Fields.NONE;

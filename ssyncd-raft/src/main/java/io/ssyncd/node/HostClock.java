@@ -129,10 +129,12 @@ public final class HostClock {
   }
 
   /**
-   * Returns how many milliseconds the wall clock is ahead of the median of all members' clocks,
-   * rounded to whole seconds. The result is zero while the clocks agree within {@link #LEAST_JUMP}.
-   * If no other member's clock is known, the result reflects only backward steps of this host's own
-   * clock (see {@link #behindMillis}).
+   * Returns how many milliseconds this host's wall clock is ahead of the median of all members'
+   * clocks. The result is rounded to whole seconds, and is zero while the clocks agree within
+   * {@link #LEAST_JUMP}.
+   *
+   * <p>If no other member's clock is known, only a backward step of this host's clock counts as an
+   * error, and gives a negative result (see {@link #behindMillis}).
    */
   public synchronized long errorMillis() {
     long unused = millis();
@@ -150,8 +152,8 @@ public final class HostClock {
     peerClockOffsetsMs = List.copyOf(aheadOfSteadyMs);
     updateClockError();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
-      // The median of the members' clocks has jumped forward, although this host's clock has not.
-      // Treat that as a forward clock step.
+      // The cluster time (the median of all members' clocks) has jumped forward. Record that like a
+      // forward step of the local clock, because it also makes records appear older than they are.
       recordForwardStep(steadyMillis(), before - errorMs);
     }
   }
@@ -182,8 +184,8 @@ public final class HostClock {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
-      // With an even number of clocks, as in a two-member cluster, there is no single median. Add a
-      // tie-breaker: the time that this host's clock would show if it had never been stepped.
+      // An even number of clocks, as in a two-member cluster, has no middle value. Add one more
+      // clock as a tie-breaker: this host's wall clock with all detected steps undone.
       clocks.add(wallMinusMonotonicMs - netStepsMs);
     }
     Collections.sort(clocks);
@@ -214,9 +216,9 @@ public final class HostClock {
   }
 
   /**
-   * Returns whether the wall clock was stepped forward within the last {@code durationMs}. If so, a
-   * record with that lifetime must not be treated as expired, because it may have been used just
-   * before the step.
+   * Returns whether the wall clock was stepped forward within the last {@code durationMs}. A
+   * forward step makes records appear older than they are. While the result is true, callers must
+   * therefore not expire records whose TTL is {@code durationMs}.
    */
   public synchronized boolean wasSetForwardWithin(long durationMs) {
     return forwardStepsWithinMs(durationMs) > 0;
@@ -239,10 +241,11 @@ public final class HostClock {
   }
 
   /**
-   * Returns the net number of milliseconds by which the wall clock was stepped back since the
-   * process started. Adding it to a new timestamp keeps that timestamp from preceding older ones.
-   * Returns zero for a net forward step, or for a backward step of more than a day, which is
-   * assumed to correct a wrong clock.
+   * Returns how many milliseconds the wall clock has been stepped back in total since the process
+   * started. Callers add this value to new timestamps, so that timestamps never go backwards.
+   *
+   * <p>Returns zero if the steps add up to a forward move. Also returns zero if they add up to more
+   * than a day backwards, because the clock is then assumed to have been wrong before.
    */
   public synchronized long behindMillis() {
     long unused = millis();

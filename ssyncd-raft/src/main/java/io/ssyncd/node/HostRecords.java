@@ -33,9 +33,10 @@ public interface HostRecords {
   }
 
   /**
-   * Translates a key from the local proxy or kernel into its replicated form, for example from a
-   * Pound service's position to its label. The replicated form is used once all members support it.
-   * Returns empty if the key is unknown locally or needs no translation.
+   * Converts a key from the local proxy or kernel into the form that the cluster replicates. For
+   * example, Pound identifies a service by its position in the configuration file, and the cluster
+   * identifies it by a label once all members support labels. Returns empty if the key is unknown
+   * locally or needs no conversion.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
@@ -50,8 +51,9 @@ public interface HostRecords {
   }
 
   /**
-   * Returns display fields for the local group of a record, such as its Pound service. Returns
-   * {@link Fields#NONE} if the record has no local equivalent or its kind has no groups.
+   * Returns the fields by which a record is grouped for display, such as the Pound service that
+   * holds the session on this host. Returns {@link Fields#NONE} if the record has no local
+   * equivalent, or if records of its kind are not grouped.
    */
   default Fields part(SessionKey replicated) {
     return Fields.NONE;
@@ -66,9 +68,10 @@ public interface HostRecords {
   }
 
   /**
-   * Returns the duplicate of a session that the replicated state holds under a different key
-   * format, or null if there is none. After an upgrade, a session can temporarily have two keys:
-   * one identifies its Pound service by position, and the other by label.
+   * Looks up the same session under its alternative key, and returns null if the replicated state
+   * has no such record. After an upgrade, a session can temporarily be stored under two keys. The
+   * old key identifies the Pound service by its position in the configuration file, and the new key
+   * by a label.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

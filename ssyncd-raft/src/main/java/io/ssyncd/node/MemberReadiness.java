@@ -7,15 +7,15 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * One member's readiness for a failover, broken down by subject. A subject is a resource or aspect
+ * Describes whether one member could take over after a failover, separately for each checked item,
  * such as a farm, a dataset or the VIP.
  *
- * @param subjects the readiness by subject: {@code http FARM}, a record kind such as {@code nft}, a
- *     resource of a {@link ClusterService}, or one of this class's constants
- * @param reported whether the member sent its own readiness report. False for a member that runs
- *     ssyncd 1.0.0 or earlier, whose readiness is inferred. The inference detects only proxies that
- *     are down, misconfigured or sending no session events, datasets that cannot be activated, and
- *     a VIP that keepalived refuses to take.
+ * @param subjects the readiness of each item. A key is {@code http FARM}, a record kind such as
+ *     {@code nft}, a resource of a {@link ClusterService}, or one of this class's constants.
+ * @param reported true if the member sent this report itself. False if the member runs ssyncd 1.0.0
+ *     or earlier, so that its readiness had to be inferred. Inference detects only three problems:
+ *     a proxy that is down, misconfigured or sending no session events; a dataset that cannot be
+ *     activated; and a VIP that keepalived refuses to take.
  */
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 
@@ -47,7 +47,10 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     return new MemberReadiness(new TreeMap<>(subjects), true);
   }
 
-  /** Returns the readiness that was inferred for a member of release 1.0.0 or earlier. */
+  /**
+   * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
+   * readiness report, so the caller passes inferred values.
+   */
   public static MemberReadiness ofMemberWithoutReadinessReport(Map<String, Readiness> subjects) {
     return new MemberReadiness(new TreeMap<>(subjects), /* reported= */ false);
   }

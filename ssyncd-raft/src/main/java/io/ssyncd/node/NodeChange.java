@@ -4,15 +4,17 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An event that reports a change of a member's promotion state or quorum.
+ * An event that reports that a member has gained or lost its quorum, or has entered another {@link
+ * NodeState} (a step between follower and serving leader).
  *
  * @param what the type of change
- * @param state the current promotion state
- * @param previous the previous promotion state; null at startup, and equal to {@code state} if it
- *     did not change
+ * @param state the current state
+ * @param previous the previous state; null at startup, and equal to {@code state} if it did not
+ *     change
  * @param since when the current state was entered
  * @param term the current term
- * @param epoch this member's epoch as leader, or 0 if it has none
+ * @param epoch the log index of the entry with which this member started its leadership, or 0 if
+ *     there is none
  * @param leader the leader's name, or null if unknown
  * @param quorum whether a quorum is reachable
  */

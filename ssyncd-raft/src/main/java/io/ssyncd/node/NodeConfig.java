@@ -166,13 +166,14 @@ public record NodeConfig(
    * and kernel.
    *
    * @param write the record kinds to write, in order
-   * @param vip the node ingests only while this host holds one of these addresses, or always if the
-   *     list is empty
-   * @param trackFile the file that keepalived tracks
+   * @param vip the VIPs. The leader replicates local changes only while this host holds one of
+   *     them, or always if the list is empty.
+   * @param trackFile the file that keepalived watches through track_file
    * @param deadline the time after which a leader with unfinished writes counts as degraded instead
    *     of not ready
-   * @param gate what the track file reports while the node is not ready
-   * @param following how leadership and the VIP are kept on the same host
+   * @param gate whether a node that is not ready refuses the VIP, or only keeps its low VRRP
+   *     priority
+   * @param following the settings that keep Raft leadership and the VIP on the same host
    */
   public record Promotion(
       List<Kind> write,
@@ -224,8 +225,8 @@ public record NodeConfig(
   /**
    * The settings that keep Raft leadership and the VIP on the same host.
    *
-   * @param leadership whether the VIP holder requests leadership; if false, the VIP is expected to
-   *     move to the leader, and leadership moves only if the VIP does not
+   * @param leadership true if leadership follows the VIP: the VIP holder requests leadership. False
+   *     if the VIP follows the leader; leadership then moves only if the VIP fails to move.
    * @param notifyFifo the FIFO to which keepalived writes VRRP state changes
    * @param instances the VRRP instances to watch, or empty for all
    * @param holdDown how long a flapping VIP must stay on one host before leadership follows it

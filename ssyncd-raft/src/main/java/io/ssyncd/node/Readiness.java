@@ -103,8 +103,8 @@ public record Readiness(
   }
 
   /**
-   * Creates a readiness with the given failover impact, no pending records, and the {@code
-   * deliberate} flag unset.
+   * Creates a readiness with the given failover impact and no pending records. The impact counts as
+   * a fault, and not as an intended result of the configuration.
    */
   public static Readiness of(Impact impact, String reason) {
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
@@ -136,9 +136,9 @@ public record Readiness(
   }
 
   /**
-   * Returns the worse of this readiness and {@code other}. An unintended failover cost is worse
-   * than one that the operator configured; otherwise the higher impact is worse. Returns this
-   * object in a tie.
+   * Returns the worse of this readiness and {@code other}. A fault is always worse than a
+   * limitation that the operator configured on purpose. Otherwise the one with the more severe
+   * failover impact is worse. Returns this object in a tie.
    */
   public Readiness worseOf(Readiness other) {
     if (isProblem() != other.isProblem()) {

@@ -5,9 +5,12 @@ import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Submits records from an external origin, such as another cluster, to the Raft log. The records
- * join the leader's normal batches, with the same limits and fencing. The import ends with the
- * leader's term; the caller must then offer any uncommitted records to the new leader.
+ * Lets the leader add records from an external origin, such as another cluster, to the Raft log.
+ * The records are batched with the leader's own changes. The same record limits apply, and a
+ * deposed leader cannot commit them.
+ *
+ * <p>The import ends when this member loses leadership. The caller must then offer any uncommitted
+ * records to the new leader.
  *
  * <p>Thread-safe; never blocks. Create one with {@link SyncNode#beginImport}.
  */
@@ -26,8 +29,8 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   public abstract TableView table();
 
   /**
-   * Ignores the notification of a proxy restart, because an import never writes records back to
-   * their origin.
+   * Does nothing. For a local proxy, this call reports a restart and makes the node restore the
+   * proxy's sessions. An import has no such proxy to restore.
    */
   @Override
   public void replaced() {}

@@ -70,9 +70,9 @@ public record ScopeReport(
   }
 
   /**
-   * Returns how many records the write failed to restore, keyed by the name of the reason. Includes
-   * records that were refused for a {@linkplain Reason#isFaultOfHost host-specific cause} and,
-   * under the key {@code mismatched}, records that were missing or different when read back.
+   * Returns the number of records that are missing on this host after the write, by cause. A key is
+   * either the name of a {@linkplain Reason#isFaultOfHost host-specific reason} for refusing
+   * records, or {@code mismatched} for records that were absent or different when read back.
    */
   public SortedMap<String, Long> missing() {
     SortedMap<String, Long> missing = new TreeMap<>();

@@ -33,13 +33,14 @@ public interface SessionSink {
       throws IOException, InterruptedException, FencedException;
 
   /**
-   * Writes records that the leader has merged from another balancer. The local proxy may be serving
-   * clients meanwhile, so the sink must neither lose their changes nor overwrite newer records. By
-   * default, this method calls {@link #write} for the affected farms, tables or maps.
+   * Writes sessions that another load balancer created, and that the leader has added to the
+   * replicated state. The local proxy may be serving clients during the write. The sink must
+   * therefore not lose new local changes or overwrite newer local records. By default, this method
+   * calls {@link #write} for the affected farms, tables or maps.
    *
    * @param order the write parameters for those farms, tables or maps, as created by {@link
    *     WriteOrder#ofServing}
-   * @param records the current replicated values of the merged records
+   * @param records the current replicated values of the added sessions
    */
   default void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
@@ -67,12 +68,12 @@ public interface SessionSink {
   }
 
   /**
-   * Returns the farms, tables or maps whose local records have disappeared since they were written.
-   * A re-created kernel table is reported only once. A restarted proxy is reported on every call
-   * until its sessions are written again.
+   * Returns the farms, tables or maps that have lost the records that this sink wrote. A kernel
+   * table that was re-created is returned only once. The farm of a restarted proxy is returned on
+   * every call until its sessions are written again.
    *
-   * <p>One thread calls this method several times a second during standby sync, and the calls must
-   * take at most 1% of that thread's time.
+   * <p>On a follower that keeps its proxy and kernel up to date (standby sync), one thread polls
+   * this method several times a second. The calls must take at most 1% of that thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();

@@ -53,11 +53,13 @@ public interface SessionSource {
   default void startStandby(StandbyIntake intake, long sinceMs) {}
 
   /**
-   * Resolves a conflict on a follower whose local record is newer than the replicated record and
-   * names a different backend. Returns the record to forward to the leader, by default the local
-   * one. If this host chose another backend only because it lacked the session, a source may
-   * instead return the replicated backend with the new timestamp. Called on a thread of the node;
-   * never blocks.
+   * Chooses the record that a follower forwards to the leader when the local record is newer than
+   * the replicated record and names a different backend. The default is the local record.
+   *
+   * <p>This host may have picked another backend only because it had not received the session yet.
+   * In that case, a source may return a record with the replicated backend and the local timestamp.
+   *
+   * <p>Called on one of the member's threads; must not block.
    */
   default SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     return local;
@@ -78,17 +80,18 @@ public interface SessionSource {
   }
 
   /**
-   * Returns the number of records that already existed locally when this member became leader, and
-   * that the adoption policy (such as {@code http.adopt}) excludes from replication until their
-   * clients return. Returns 0 while stopped. Never blocks.
+   * Returns the number of local records that are not replicated because they were created before
+   * this member became leader. A setting such as {@code http.adopt} can exclude these records until
+   * their clients send another request. Returns 0 while the source is stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;
   }
 
   /**
-   * Returns the number of changes caused by clients since the daemon started, excluding the
-   * daemon's own writes and dumps where possible. Returns 0 if unsupported. Never blocks.
+   * Returns the number of record changes that clients have caused since the daemon started, or 0 if
+   * the source does not count them. Where possible, the count excludes events that ssyncd causes by
+   * writing or listing sessions. Never blocks.
    */
   default long traffic() {
     return 0;

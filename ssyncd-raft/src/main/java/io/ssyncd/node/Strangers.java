@@ -52,9 +52,10 @@ public final class Strangers {
   public record Way(Path at, boolean everybody, String text) {}
 
   /**
-   * Returns the permission problems of a file, its parent directories and their symlink targets. A
-   * sticky directory such as /tmp protects an existing file, but any user can create a missing one
-   * there.
+   * Returns the permission problems that let untrusted users modify or replace a file. Also checks
+   * the parent directories and their symlink targets. A world-writable directory with the sticky
+   * bit, such as /tmp, is a problem only if the file does not exist yet, because any user could
+   * then create the file.
    */
   public List<Way> ways(Path path) throws IOException {
     Path existingPath = path.toAbsolutePath();
@@ -112,8 +113,9 @@ public final class Strangers {
   }
 
   /**
-   * Returns a shell command that removes the write permission. The command includes a chown if the
-   * daemon itself relies on that permission.
+   * Returns a chmod command that removes untrusted users' write permission from a path. If the
+   * daemon would lose its own write access that way, the command first makes the daemon's user the
+   * owner.
    */
   private String buildFixCommand(String chmodMode, Path at) throws IOException {
     boolean needs = Files.isDirectory(at) && Files.isWritable(at);

@@ -67,7 +67,10 @@ public enum WarningCode {
   SERVED_ALONE,
   /** Clients are creating sessions in a follower's Pound. */
   FOLLOWER_TRAFFIC,
-  /** Standby sync to this follower's Pound or kernel is paused or incomplete. */
+  /**
+   * Replicated records are not being written to this follower's Pound or kernel, or have been
+   * written only in part.
+   */
   NOT_KEPT_CURRENT,
   /** A witness is the leader, and no balancer is reachable to take over. */
   WITNESS_LEADS,

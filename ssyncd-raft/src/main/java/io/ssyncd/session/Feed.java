@@ -11,7 +11,7 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
   /** The wildcard name that selects all xt_recent tables or all nftables maps. */
   public static final String ALL_TABLES = "*";
 
-  /** The replication unit that covers all xt_recent tables. */
+  /** All xt_recent tables, whose replication is started and stopped together. */
   public static final Feed RECENT = new Feed(Kind.RECENT, ALL_TABLES);
 
   public Feed {
@@ -26,17 +26,26 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     }
   }
 
-  /** Returns the replication unit for the named Pound farm. */
+  /**
+   * Returns the feed (the unit whose replication is started and stopped as a whole) for the named
+   * Pound farm.
+   */
   public static Feed farm(String name) {
     return new Feed(Kind.HTTP, name);
   }
 
-  /** Returns the replication unit that contains the given farm, table or map. */
+  /**
+   * Returns the feed (the unit whose replication is started and stopped as a whole) that contains
+   * the given farm, table or map.
+   */
   public static Feed of(Scope scope) {
     return of(scope.kind(), scope.name());
   }
 
-  /** Returns the replication unit that contains the record with the given key. */
+  /**
+   * Returns the feed (the unit whose replication is started and stopped as a whole) that contains
+   * the record with the given key.
+   */
   public static Feed of(SessionKey key) {
     return of(key.kind(), key.scopeName());
   }
@@ -45,7 +54,10 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
     return new Feed(kind, kind.isProxy() ? scopeName : ALL_TABLES);
   }
 
-  /** Returns whether the given farm, table or map belongs to this replication unit. */
+  /**
+   * Returns whether starting or stopping the replication of this feed affects the given farm, table
+   * or map.
+   */
   public boolean covers(Scope scope) {
     return scope.kind() == kind && (!kind.isProxy() || scope.name().equals(name));
   }

@@ -11,7 +11,10 @@ import java.util.HexFormat;
  * reader of the log cannot test guessed keys against it.
  */
 public final class KeyName {
-  /** Four bytes make a collision among 10,000 sessions unlikely. */
+  /**
+   * The length of the hash that replaces a session key in logs. Four bytes make a collision among
+   * 10,000 sessions unlikely.
+   */
   private static final int PSEUDONYM_BYTES = 4;
 
   private static final byte[] SALT = new byte[16];

@@ -34,8 +34,9 @@ public enum Kind {
   }
 
   /**
-   * Returns whether the records live in a proxy process, one per farm. A proxy's own state is
-   * authoritative while it serves clients, and a proxy may be unable to delete a record.
+   * Returns whether records of this kind are held by a proxy process such as Pound, rather than by
+   * the kernel. Each farm has its own proxy. While a proxy serves clients, its sessions take
+   * precedence over the replicated ones. A proxy may be unable to delete a session.
    */
   public boolean isProxy() {
     return this == HTTP;
@@ -50,8 +51,9 @@ public enum Kind {
   }
 
   /**
-   * Returns whether the timestamps of this kind's records never decrease, because the code that
-   * reads them compensates for backward clock steps.
+   * Returns whether the timestamps of this record kind never go backwards, even if the system clock
+   * is set back. That holds for nftables elements, because their poller compensates for clock
+   * steps.
    */
   public boolean hasMonotonicTimes() {
     return this == NFT;

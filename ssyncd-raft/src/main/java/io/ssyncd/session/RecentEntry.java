@@ -70,8 +70,8 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
   }
 
   /**
-   * Returns true for any xt_recent entry, because the iptables rules select the backend and the
-   * entry stores none.
+   * Returns whether both records send a client to the same backend. An xt_recent entry stores no
+   * backend, because the iptables rules select it, so any two xt_recent entries match.
    */
   @Override
   public boolean sameTarget(SessionRecord other) {

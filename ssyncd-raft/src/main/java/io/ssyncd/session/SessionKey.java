@@ -18,9 +18,8 @@ public sealed interface SessionKey permits HttpKey, RecentKey, OpaqueKey {
   String scopeName();
 
   /**
-   * Returns whether the key identifies its Pound service by labels (stable IDs) instead of
-   * positions in pound.cfg. A member that runs ssyncd's first release would misread labels as
-   * positions.
+   * Returns whether the key identifies its Pound service by stable IDs (labels) instead of
+   * positions in pound.cfg. ssyncd 1.0.0 knows only positions, and would misread such a key.
    */
   default boolean isLabelled() {
     return false;

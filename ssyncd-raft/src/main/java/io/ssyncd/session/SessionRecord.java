@@ -6,7 +6,8 @@ public sealed interface SessionRecord permits HttpSession, RecentEntry, OpaqueRe
   SessionKey key();
 
   /**
-   * Returns this record with another instance of its key, so that the instance can be shared.
+   * Returns an equal record that uses the given key object. This lets records share one key object
+   * in memory.
    *
    * @param equal a key that equals {@link #key}
    */

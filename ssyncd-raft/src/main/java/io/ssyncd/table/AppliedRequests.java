@@ -59,9 +59,9 @@ final class AppliedRequests {
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
       if (DropWatermark.fromRequestId(oldest.getKey()).isPresent()) {
-        // The evicted request ID carried the time of a clear or purge. Recompute these times from
-        // the remaining requests, because a member that loads a snapshot sees only those requests
-        // and must arrive at the same values.
+        // Some request IDs encode the time of an operator's clear or purge, and the evicted ID was
+        // one of them. Rebuild the table of those times from the remaining IDs. A member that loads
+        // a snapshot has only the remaining IDs, and all members must get the same times.
         watermarks.clear();
         requests
             .keySet()

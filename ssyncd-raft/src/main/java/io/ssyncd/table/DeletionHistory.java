@@ -9,11 +9,11 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Remembers when records were recently deleted, because a member's kernel or Pound may still hold
- * stale copies. For Pound sessions, which are too numerous, only purges and clears by an operator
- * are remembered.
+ * Remembers when replicated records were deleted, so that stale copies in a member's kernel or
+ * Pound can be recognised. Ordinary deletions of Pound sessions are too numerous to remember. For
+ * Pound, only an operator's purge and clear commands are recorded.
  *
- * <p>The history is derived from the log and is not part of the replicated state. A restart
+ * <p>The history is derived from the Raft log and is not part of the replicated state. A restart
  * recovers only the deletions that are still in the log. Thread-safe.
  */
 final class DeletionHistory {

@@ -11,13 +11,13 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records when an operator cleared or purged one farm, table or map, or cleared a whole record
- * kind. A watermark contains no record keys.
+ * The time at which an operator cleared or purged one farm, table or map, or cleared a whole record
+ * kind. It contains no record keys.
  *
- * <p>A watermark is replicated as the request ID of a command. Every release keeps recent request
- * IDs in its snapshots and digest, so members that predate watermarks still store and forward them.
- * The ID is a version 8 UUID; all other request IDs are version 4. Its bit layout is {@code atMs
- * u48 | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32}.
+ * <p>The time is replicated by encoding it in a command's request ID. This works with older members
+ * too, because every release keeps recent request IDs in its snapshots and its state digest. Such
+ * an ID is a version 8 UUID; all other request IDs are version 4. The bit layout is {@code atMs u48
+ * | version u4 = 8 | 0 u4 | kind u8 | variant u2 = 2 | random u30 | scopeHash u32}.
  *
  * @param atMs milliseconds since 1970
  */
@@ -25,9 +25,9 @@ public record DropWatermark(Target target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * A log operation that changes no record in any release, because it clears a nonexistent farm. It
-   * is used to replicate the time of a purge: that time is encoded in a command's request ID, and
-   * the command needs some operation to carry.
+   * A placeholder operation for a command whose only purpose is to replicate the time of a purge in
+   * its request ID. The operation clears a nonexistent farm, so it changes no record in any
+   * release.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);
@@ -37,10 +37,10 @@ public record DropWatermark(Target target, long atMs) {
   private static final long U32 = 0xFFFF_FFFFL;
 
   /**
-   * Identifies the records that were cleared or purged.
+   * Identifies the farm, table or map that an operator cleared or purged.
    *
-   * @param scopeHash an odd hash of the name of the farm, table or map, or 0 for all records of the
-   *     kind
+   * @param scopeHash a hash of its name, with the lowest bit set so that the hash is never 0; the
+   *     value 0 stands for all records of the kind
    */
   public record Target(int kindCode, int scopeHash) {
     /**
@@ -62,7 +62,7 @@ public record DropWatermark(Target target, long atMs) {
     atMs = Math.max(0, Math.min(atMs, MAX_MS));
   }
 
-  /** Returns a new request ID that encodes this watermark. */
+  /** Returns a new request ID that encodes the time and the target of this clear or purge. */
   public UUID newRequestId() {
     long random = ThreadLocalRandom.current().nextInt(1 << 30);
     return new UUID(

@@ -6,12 +6,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The record count and digest of each farm, table and map at a digest checkpoint ({@link
- * TableMark}), which is a log index at which members compare their state. The values show where two
- * members differ. Each member computes them itself and keeps them only for the newest checkpoint.
- * Snapshots do not include them.
+ * The record count and digest (checksum) of each farm, table and map at one log index. Members
+ * compare these values to find out which farm, table or map differs between them. Each member
+ * computes its own values, and keeps only those of the newest comparison ({@link TableMark}).
+ * Snapshots do not include the values.
  *
- * @param index the log index of the checkpoint
+ * @param index the log index at which the members compare their state
  * @param scopes the farms, tables and maps that held records at that index
  */
 public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {

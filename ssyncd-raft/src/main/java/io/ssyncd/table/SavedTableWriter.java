@@ -67,8 +67,8 @@ public final class SavedTableWriter {
   }
 
   /**
-   * Counts the records of the two original kinds, Pound sessions and xt_recent entries. Of these
-   * two kinds, only those that {@code selected} accepts are counted.
+   * Counts the Pound sessions, the xt_recent entries or both, depending on which of these two
+   * record kinds {@code selected} accepts.
    */
   private static long countBuiltInRecords(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())

@@ -58,8 +58,8 @@ public final class ScopeBuckets {
     for (int i = 1; i <= count; i++) {
       bucketStarts[i] += bucketStarts[i - 1];
     }
-    // This is the last pass of a counting sort by bucket. Each offset initially points to the end
-    // of its bucket, and is decremented for every record until it points to the bucket's start.
+    // Finish the counting sort by putting each record's index into its bucket. Each bucket is
+    // filled from its end backwards, so the bucket's offset ends up at the bucket's start.
     for (int i = buckets.length - 1; i >= 0; i--) {
       recordIndexes[--bucketStarts[buckets[i]]] = i;
     }

@@ -103,7 +103,7 @@ public final class SessionTable implements TableView, StateMachine {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
   }
 
-  /** Applies an entry that has no proposal timestamp, using the current time instead. */
+  /** Applies a log entry, and uses the current time as the time at which the entry was proposed. */
   @Override
   public Outcome apply(long index, byte[] bytes) {
     return apply(index, System.currentTimeMillis(), bytes);
@@ -207,7 +207,10 @@ public final class SessionTable implements TableView, StateMachine {
     return waiters.size();
   }
 
-  /** Returns how many log entries had the given outcome since this process started. */
+  /**
+   * Returns how many log entries were applied with the given result, such as duplicate or
+   * malformed, since this process started.
+   */
   public long entries(Outcome outcome) {
     return outcomes.get(outcome.ordinal());
   }
@@ -315,8 +318,8 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public Map<SessionRecord, Integer> groups(Scope scope) {
-    // Only keys with a fixed-length prefix, such as Pound's listener and service, can be grouped
-    // without decoding the records.
+    // Fast path: if the keys start with a fixed-length prefix, such as Pound's listener and service
+    // IDs, count the records per prefix without decoding them.
     return RecordCodec.countedAt(scope.kind()) > 0
             && records(scope) instanceof PackedRecordList records
         ? records.countByKeyPrefix()

@@ -37,7 +37,7 @@ final class SnapshotFormat {
   static final int VERSION = 2;
 
   /**
-   * The snapshot version that is written once the log has used an optional format, such as an
+   * The snapshot version for a state that uses features unknown to older releases, such as an
    * additional record kind or state machine.
    */
   static final int VERSION_WITH_OPTIONAL_FORMATS = 3;

@@ -33,8 +33,9 @@ final class SnapshotReader {
   }
 
   /**
-   * Reads the replicated state. The additional state machines load their data immediately, even if
-   * a later part of the snapshot is corrupt. That is safe because the member then stops.
+   * Reads the replicated state from a snapshot. The embedded state machines in {@code services}
+   * load their data before the rest of the snapshot is verified. That is safe, because a corrupt
+   * snapshot stops the member.
    */
   static TableState read(
       InputStream source, Interner interner, SortedMap<Integer, StateMachine> services)

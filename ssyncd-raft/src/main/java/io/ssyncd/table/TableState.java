@@ -38,25 +38,30 @@ final class TableState {
   final Deque<TableMark> digestCheckpoints = new ArrayDeque<>();
 
   /**
-   * The digest of each farm, table and map at the newest checkpoint that this member applied
-   * itself. Null after loading a snapshot.
+   * The record count and checksum of each farm, table and map, as of the last log entry that
+   * requested a state comparison between members. Null after loading a snapshot, because snapshots
+   * do not include these values.
    */
   @Nullable MarkedScopes lastCheckpointSummary;
 
   RecordsByScope scopes = new RecordsByScope();
 
-  /** The staged records of a backup restore, or null if no restore is in progress. */
+  /**
+   * The records received so far while a backup is being restored, or null if no restore is in
+   * progress.
+   */
   @Nullable StagedRestore restoring;
 
   /**
-   * The codes of the optional log formats used so far; see {@link io.ssyncd.log.EntryCodec}. A
-   * member must support all of them to load this state. The set never shrinks.
+   * The numeric codes of the optional features, such as additional record kinds, that log entries
+   * have used so far; see {@link io.ssyncd.log.EntryCodec}. A member must support all of these
+   * features to load this state. The set never shrinks.
    */
   final SortedSet<Integer> forms = new TreeSet<>();
 
   /**
-   * The additional state machines that share the log, by code. They are part of the replicated
-   * state.
+   * The additional state machines that share the Raft log, keyed by the numeric code in their log
+   * entries. Their state is part of the replicated state.
    */
   final SortedMap<Integer, StateMachine> services;
 
@@ -138,8 +143,8 @@ final class TableState {
         return Outcome.GAP;
       }
       scopes = staged.mergeWithLiveRecords(scopes);
-      // Start a new epoch, so that batches of changes that the leader built before the restore are
-      // rejected as stale.
+      // Reject the changes that the leader batched before the backup was restored. Each batch
+      // carries an epoch number, and starting a new epoch makes the older batches stale.
       epoch = index;
       sequence = 0;
       ingester = null;
@@ -190,10 +195,10 @@ final class TableState {
   }
 
   /**
-   * Returns the checksum of the whole replicated state: the records, the IDs of applied requests,
-   * the metadata, any backup restore in progress, and the additional state machines. The digests
-   * saved for earlier comparisons between members are excluded, because a past mismatch would
-   * otherwise persist after the state was repaired.
+   * Returns the checksum of the whole replicated state. It covers the records, the IDs of applied
+   * requests, the metadata, any backup restore in progress, and the additional state machines. It
+   * does not cover the stored checksums of earlier comparisons between members. Otherwise an old
+   * mismatch would persist after the state was repaired.
    */
   long digest() {
     StagedRestore staged = restoring;

@@ -19,31 +19,38 @@ public interface TableView {
   @Nullable SessionRecord get(SessionKey key);
 
   /**
-   * Returns when a record was last deleted, in milliseconds since 1970, even if it was re-created
-   * since. A local copy that has not been used since that time is stale. Empty if this member
-   * remembers no deletion. For Pound sessions, only purges and clears by an operator count. For
-   * other kinds, every deletion counts except a clear.
+   * Returns when the record with this key was last deleted, in milliseconds since 1970, or empty if
+   * this member remembers no deletion. The result does not change if the record is re-created. A
+   * local copy that has not been used since that time is stale.
+   *
+   * <p>For Pound sessions, only an operator's purge and clear commands count as deletions. For
+   * other record kinds, every deletion counts except a clear command.
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();
   }
 
   /**
-   * Returns when an operator last cleared the farm, table or map or purged any of its records, or
-   * empty if that never happened. The time is in milliseconds by the cluster's clock, unless an
-   * implementation converts it to this host's clock. Unlike {@link #droppedAtMs}, the value is
-   * replicated and survives restarts and snapshots.
+   * Returns when an operator last cleared the farm, table or map, or purged one of its records.
+   * Returns empty if neither has happened.
+   *
+   * <p>The time is in milliseconds by the cluster's clock; an implementation may convert it to this
+   * host's clock. The time is replicated, so it survives restarts and snapshots, unlike {@link
+   * #droppedAtMs}.
    */
   default OptionalLong dropWatermarkMs(Scope scope) {
     return OptionalLong.empty();
   }
 
   /**
-   * Returns whether a record found in the local Pound or kernel may be a stale copy of a deleted
-   * record. That is the case if the key is not in the replicated state, and the record was last
-   * used no later than {@link #droppedAtMs} or {@link #dropWatermarkMs}. Such a record must not be
-   * replicated until its client uses it again. Do not apply this check to a live event, because
-   * Pound rounds its times down to whole seconds.
+   * Returns whether a record in the local Pound or kernel may be a stale copy of a deleted record.
+   * Such a record must not be replicated until its client uses it again.
+   *
+   * <p>A record is stale if its key is not in the replicated state and it has not been used since
+   * its last deletion ({@link #droppedAtMs}) or the last clear or purge ({@link #dropWatermarkMs}).
+   *
+   * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
+   * down to whole seconds, so a new session could appear stale.
    *
    * @param record the local record, with the key under which it would be replicated
    */
@@ -94,8 +101,8 @@ public interface TableView {
 
   /**
    * Returns the current epoch, which identifies the period in which one leader may commit records.
-   * The value is the log index of the last applied OPEN entry or completed restore, or 0 if there
-   * is none.
+   * An epoch starts with a leader's OPEN log entry, or when a backup restore completes. The epoch's
+   * number is the log index of that entry, or 0 before the first epoch.
    */
   long epoch();
 

@@ -63,8 +63,8 @@ public final class ScopeWarnings {
   }
 
   /**
-   * Finishes a write, whether or not it succeeded. Clears the warnings of the written tables that
-   * this write did not raise again.
+   * Marks the end of a write to the kernel, whether or not it succeeded. An earlier warning about a
+   * written table or map is cleared, unless this write raised the warning again.
    */
   public void end(WriteOrder order) {
     warnings.putAll(found);

@@ -284,8 +284,9 @@ public final class DaemonCluster implements AutoCloseable {
         () -> {
           long from = System.nanoTime();
           Optional<T> found = probe.get();
-          // The pause before the next poll grows by the duration of this poll. Cap that duration,
-          // so that one slow poll of a starting daemon does not use up the timeout.
+          // Remember how long this poll took, because the pause before the next poll is extended by
+          // that time. Cap the value, so that one slow poll cannot make the pause use up the
+          // timeout.
           tookNanos.set(Math.min(System.nanoTime() - from, TIMEOUT.toNanos() / 30));
           return found;
         };

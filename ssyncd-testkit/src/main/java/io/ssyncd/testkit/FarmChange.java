@@ -49,9 +49,9 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last IP address component of the first backend of a global service (a Pound service outside
-   * any listener). These backends need their own addresses, because Pound reports their sessions
-   * with the indexes of the first ordinary service's backend 0.
+   * The last address octet of the first backend of a global service, which is a Pound service
+   * outside any listener. Pound reports the sessions of a global service as if they belonged to the
+   * first ordinary service. Only a distinct backend address distinguishes them.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 

@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs a real keepalived, with VRRP only, for a balancer's network namespace. It is launched from
- * this process's namespace, because its process tracking works only there. Not thread-safe.
+ * Runs a real keepalived, with VRRP only, for one balancer. keepalived is started in the test's own
+ * network namespace and then enters the balancer's, because {@code track_process} does not work
+ * otherwise. Not thread-safe.
  */
 public final class KeepalivedProcess implements AutoCloseable {
   private static final int EXIT_TIMEOUT_SECONDS = 20;
@@ -93,8 +94,8 @@ public final class KeepalivedProcess implements AutoCloseable {
             "--pid=" + directory.resolve(PID),
             "--vrrp_pid=" + directory.resolve(VRRP_PID));
     try {
-      // Delete pid files left by kill -9, as a reboot would. keepalived refuses to start if another
-      // process has reused the pid.
+      // Delete stale pid files from a killed keepalived, as a reboot would. keepalived refuses to
+      // start if a pid file names any running process.
       Files.deleteIfExists(directory.resolve(PID));
       Files.deleteIfExists(directory.resolve(VRRP_PID));
       process =

@@ -66,7 +66,8 @@ public final class L4Farm implements AutoCloseable {
     for (String network : List.of(CLIENTS4, CLIENTS6)) {
       clients.run("ip", "route", "add", "local", network, "dev", "lo");
     }
-    // A local route lets sockets bind to IPv4 addresses, but IPv6 also needs this sysctl.
+    // The local routes added above let sockets bind to any IPv4 client address. Binding to the IPv6
+    // client addresses also needs this sysctl.
     clients.run("sysctl", "-qw", "net.ipv6.ip_nonlocal_bind=1");
     NetworkNamespace backends = createNamespace();
     connectToBridge(backends, "back", "10.1.0.11/24", "2001:db8:1::11/64");

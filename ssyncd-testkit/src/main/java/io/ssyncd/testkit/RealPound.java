@@ -21,14 +21,18 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /**
- * Runs a real Pound (2.8a.15, {@code -s}). Its session socket is always in /tmp, so it runs in a
- * private mount namespace with the test directory mounted there. Requires root. {@code
- * SSYNCD_POUND} names the binary, and poundctl must be in the same directory. Listeners and
- * backends with port 0 get a free port, and such backends get an HTTP server in this JVM. The
- * caller must run the server for any backend with an explicit port.
+ * Runs a real Pound 2.8a.15 with its session socket enabled ({@code -s}). Requires root. The
+ * environment variable {@code SSYNCD_POUND} names the binary, and poundctl must be in the same
+ * directory.
  *
- * <p>The session socket is available immediately, but HTTP requests wait until 2 s after a start or
- * restart.
+ * <p>Pound always creates its session socket in /tmp. Pound therefore runs in a private mount
+ * namespace in which the test directory is mounted on /tmp.
+ *
+ * <p>A listener or backend with port 0 gets a free port. This class runs an HTTP server for each
+ * such backend; the caller must run the servers of all other backends.
+ *
+ * <p>The session socket is available immediately, but Pound serves HTTP requests only 2 s after a
+ * start or restart.
  */
 public final class RealPound implements PoundProcess {
   private static final Duration START_TIMEOUT = Duration.ofSeconds(20);
@@ -234,9 +238,9 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void restart() throws IOException {
-    // Delete the session socket file, so that its reappearance shows that the new worker process is
-    // listening. Look up the worker to kill afresh, because Pound replaces a crashed worker by
-    // itself.
+    // Delete the session socket file first, so that a new file shows that the new worker is
+    // listening. Then look up the current worker, because Pound may have replaced the remembered
+    // one after a crash.
     Files.deleteIfExists(socket());
     ProcessHandle current = process.children().findFirst().orElse(worker);
     current.destroyForcibly();

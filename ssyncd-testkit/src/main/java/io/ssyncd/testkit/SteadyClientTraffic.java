@@ -6,9 +6,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Sends a steady stream of new clients of one farm to the Pounds of all members. Every Pound
- * therefore creates sticky sessions. Sessions that are created on followers are also merged into
- * the replicated state, unless {@code http.adopt = never}. Not thread-safe.
+ * Simulates a steady stream of new clients at every member's Pound, so that each Pound creates
+ * sticky sessions for one farm. Sessions created on followers are replicated too, unless {@code
+ * http.adopt = never} is set. Not thread-safe.
  */
 public final class SteadyClientTraffic {
   private static final int LONGER_THAN_ANY_TEST_SECONDS = 3600;
@@ -57,8 +57,8 @@ public final class SteadyClientTraffic {
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
   public void stop(DaemonMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
-      // Stop the traffic by sending the Pound simulator a new "rate" command, which cancels the
-      // running one. The new command has a duration of zero, so it ends after one request.
+      // A new "rate" command cancels the Pound simulator's running traffic. This command has a
+      // duration of zero, so the simulator makes one last request and then stops.
       sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
       member.pound(farm).command("wait");
     }

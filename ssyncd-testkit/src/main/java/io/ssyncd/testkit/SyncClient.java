@@ -93,7 +93,7 @@ public final class SyncClient implements Closeable {
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration quiet) throws IOException {
     while (!closedByPeer && receiveWithin(quiet.toMillis())) {
-      // The loop body is empty, because the loop condition buffers the received data.
+      // Nothing to do here: receiveWithin has already buffered the data.
     }
     byte[] all = received.toByteArray();
     received.reset();
@@ -129,8 +129,8 @@ public final class SyncClient implements Closeable {
     try {
       return SyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
-      // Parsing failed, usually because the last frame has not fully arrived. If the bytes are
-      // really malformed, the caller fails when it parses them again after its timeout.
+      // The last frame has probably not fully arrived yet. Malformed bytes are not hidden, because
+      // the caller parses them again after its timeout and then fails.
       return -1;
     }
   }

@@ -52,8 +52,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Records that all records of the farm, table or map were deleted at the given time, but does not
-   * delete any record. This simulates a member that learned of the deletion from a Raft snapshot.
+   * Stores the time of a bulk deletion, such as a purge, for one farm, table or map. No record is
+   * actually deleted. This simulates a member that knows of the deletion only from a Raft snapshot.
    */
   public synchronized void recordBulkDeletionTime(Scope scope, long atMs) {
     UUID request =
@@ -72,9 +72,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Simulates a cluster in which all members can read session labels (which identify a session's
-   * service and backend independently of their positions in pound.cfg), so that {@link
-   * #readsLabels} returns true.
+   * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
+   * labels, which are service and backend IDs that do not depend on the order in pound.cfg.
    */
   public void enableLabels() {
     labelsEnabled = true;
@@ -96,8 +95,8 @@ public final class TableIntake implements Intake {
   }
 
   /**
-   * Returns how often the code under test has called {@link #replaced} to report that the local
-   * proxy was restarted and lost its sessions.
+   * Returns the number of calls to {@link #replaced}. Each call reports that the local Pound or
+   * kernel table lost its records, which must therefore be restored.
    */
   public synchronized int replacementCount() {
     return replacements;

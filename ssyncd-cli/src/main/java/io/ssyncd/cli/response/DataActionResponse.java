@@ -3,7 +3,10 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** The response to {@code data start}, {@code snapshot}, {@code pull} or {@code drop}. */
+/**
+ * The daemon's response to the dataset commands {@code ssyncdctl data start}, {@code data
+ * snapshot}, {@code data pull} and {@code data drop}.
+ */
 public final class DataActionResponse extends JsonView {
 
   public DataActionResponse(JsonNode json) {

@@ -62,7 +62,7 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** One ZFS or btrfs snapshot of a replicated dataset, which ssyncd calls a generation. */
+  /** One ZFS or btrfs snapshot of a replicated dataset. */
   public static final class Generation extends JsonView {
 
     Generation(JsonNode json) {

@@ -24,7 +24,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /**
-   * Returns descriptions of the differences in those parts of the replicated state that are not
+   * Describes how the two members' replicated states differ, apart from differences in individual
    * records.
    */
   public List<String> otherDifferences() {

@@ -77,7 +77,8 @@ public final class ImportResponse extends JsonView {
     }
 
     /**
-     * Returns how many messages were skipped because they only refreshed a record's last-used time.
+     * Returns how many of the legacy master's messages the import skipped because they only updated
+     * a record's last-used time.
      */
     public long skippedRefreshes() {
       return field("thinned").asLong();
@@ -97,12 +98,18 @@ public final class ImportResponse extends JsonView {
       return field("removed").asLong();
     }
 
-    /** Returns how many of the legacy master's deletions are still pending. */
+    /**
+     * Returns how many record deletions the import has received from the legacy C++ master but not
+     * yet processed.
+     */
     public long pendingDeletions() {
       return field("held").asLong();
     }
 
-    /** Returns how many of the legacy master's deletions were not applied. */
+    /**
+     * Returns how many record deletions from the legacy C++ master the import did not apply to the
+     * cluster.
+     */
     public long unappliedDeletions() {
       return field("kept").asLong();
     }

@@ -4,8 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
 /**
- * The daemon's response to {@code ssyncdctl find} or {@code history}. This view also wraps
- * responses to {@code purge} and {@code watch}, but only to read {@link #secretsSkipped}.
+ * The daemon's response to {@code ssyncdctl find} or {@code history}. The {@code purge} and {@code
+ * watch} commands also use this class, but only to check whether the daemon skipped secret session
+ * keys.
  */
 public final class SearchResponse extends JsonView {
 
@@ -13,7 +14,10 @@ public final class SearchResponse extends JsonView {
     super(json);
   }
 
-  /** Returns whether the caller lacked permission to search secret keys. */
+  /**
+   * Returns whether the search skipped secret session keys, such as passwords, because the user may
+   * not see them.
+   */
   public boolean secretsSkipped() {
     return field("secretsSkipped").asBoolean();
   }
@@ -102,7 +106,7 @@ public final class SearchResponse extends JsonView {
     }
   }
 
-  /** A record with its changes. */
+  /** One record and the list of its past changes, as shown by {@code ssyncdctl history}. */
   public static final class RecordHistory extends RecordView {
 
     RecordHistory(JsonNode json) {

@@ -37,8 +37,9 @@ public final class SourceView extends ScopeView {
   }
 
   /**
-   * Returns the number of records that already existed locally when this member became leader, and
-   * that a setting such as {@code http.adopt} excludes from replication.
+   * Returns the number of local records that are not replicated because they existed before this
+   * member became leader. A setting such as {@code http.adopt} decides whether such records are
+   * replicated.
    */
   public long unreplicatedPreexistingSessions() {
     return field("notAdopted").asLong();

@@ -62,9 +62,10 @@ public final class StatusResponse extends ClusterView {
   }
 
   /**
-   * Returns the sink (the writer of replicated records to the local Pound or kernel) that pairs
-   * with the source at position {@code index} in {@link #sources}. Returns an empty view if that
-   * source has no sink.
+   * Returns the status of writing replicated records to the local Pound or kernel, for one farm or
+   * group of tables. Returns an empty view if there is no such status.
+   *
+   * @param index the position of the farm or group of tables in {@link #sources}
    */
   public Sink sinkForSourceAt(int index) {
     return new Sink(field(SINKS).path(index));

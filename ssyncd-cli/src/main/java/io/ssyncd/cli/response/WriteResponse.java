@@ -32,8 +32,8 @@ public final class WriteResponse extends JsonView {
   }
 
   /**
-   * Returns whether the written records came from this member's own, possibly outdated, copy of the
-   * replicated state, which no quorum confirmed.
+   * Returns whether the daemon wrote the records from its local replica without confirmation by a
+   * quorum. Such records may be outdated.
    */
   public boolean usedLocalReplica() {
     return field("lastKnown").asBoolean();

@@ -8,9 +8,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Waits for a daemon process that has just started and may not be listening yet, because scripts
- * often start the daemon and query it immediately. A daemon that has run for longer than the
- * maximum startup time is not waited for, because it presumably listens on a different socket.
+ * Waits for a newly started daemon to open its control socket, because scripts often query the
+ * daemon immediately after starting it. A daemon process older than the maximum startup time causes
+ * no wait, because it presumably listens on a different socket.
  */
 public final class DaemonStartupWait {
   /** The longest time that a new daemon may need to open its control socket. */

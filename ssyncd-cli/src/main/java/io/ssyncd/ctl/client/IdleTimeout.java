@@ -43,8 +43,8 @@ final class IdleTimeout implements AutoCloseable {
       expired = true;
       channel.close();
     } catch (InterruptedException e) {
-      // Closing this timeout interrupts the timer thread, which then exits and leaves the channel
-      // open.
+      // {@code close()} interrupts the timer thread to cancel the timeout. Exit without closing the
+      // socket channel.
     } catch (IOException e) {
       throw new AssertionError("cannot close the control socket after a timeout", e);
     }

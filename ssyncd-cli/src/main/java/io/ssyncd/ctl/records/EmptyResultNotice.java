@@ -7,12 +7,13 @@ import io.ssyncd.ctl.client.CliContext;
 import java.util.Optional;
 
 /**
- * Wraps a printer and writes a note to standard error if there were no items.
+ * Wraps a printer, and reports on standard error when a listing has no items.
  *
- * <p>On a terminal, the note is always printed. In a script, the note is printed only if the
- * command names an nftables map, because an unknown map would otherwise look empty. Scripts get no
- * note for Pound farms and xt_recent tables, because scripts written for the legacy C++ ssyncdctl
- * parse standard output and standard error together.
+ * <p>On a terminal, the notice always appears. Scripts get the notice only for a named nftables
+ * map, where it reveals a possibly unknown map name.
+ *
+ * <p>Scripts get no notice for Pound farms and xt_recent tables, because scripts written for the
+ * legacy C++ ssyncdctl also parse standard error.
  */
 final class EmptyResultNotice implements ItemPrinter {
   private final CliContext context;
@@ -27,8 +28,9 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Returns a wrapper that reports an empty result if the output is a terminal or an nftables map
-   * was named. Otherwise returns the given printer.
+   * Returns a printer that also reports an empty listing on standard error. The report applies only
+   * if the output is a terminal or the command names an nftables map. In all other cases, returns
+   * {@code out} unchanged.
    */
   static ItemPrinter wrapIfNeeded(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {

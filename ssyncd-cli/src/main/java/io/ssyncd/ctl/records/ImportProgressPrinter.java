@@ -182,8 +182,9 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException ending) {
-      // The shutdown hook cannot be removed, because the JVM is already shutting down. The hook
-      // prints the latest progress report unless the final report has been printed.
+      // Ignore the failure to remove the shutdown hook, which means that the JVM is already
+      // shutting down. The hook then runs, and prints the import's progress unless the final report
+      // was already printed.
     }
   }
 }

@@ -77,9 +77,9 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.KindOrAllArgument.ALL)) {
-      // List the record kinds http and recent explicitly, because every daemon version supports
-      // them. The request field "all" makes newer daemons also write their additional record kinds,
-      // such as nft.
+      // For "write all", name the record kinds http and recent explicitly, because every daemon
+      // version supports them. Also set the request field "all", which tells a newer daemon to
+      // write its other record kinds too, such as nft.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {

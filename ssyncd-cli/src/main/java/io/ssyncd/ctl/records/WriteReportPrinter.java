@@ -17,9 +17,11 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Prints the result of {@code ssyncdctl write}. The report goes to standard error. Standard output
- * gets only the legacy C++ tool's result lines, including their misspellings, because scripts
- * compare them. Those lines are omitted on a terminal and for a dry run.
+ * Prints the result of {@code ssyncdctl write}. The detailed report goes to standard error.
+ *
+ * <p>Standard output receives only the success or failure lines of the legacy C++ ssyncdctl. These
+ * lines keep their original misspellings, because scripts compare the exact text. They are omitted
+ * on a terminal and in a dry run.
  */
 final class WriteReportPrinter {
   /**
@@ -89,8 +91,8 @@ final class WriteReportPrinter {
   }
 
   /**
-   * Returns whether the write report contains an error for the given record kind. An error that
-   * names no record kind counts against every kind. A daemon of ssyncd 1.0.0 never names the kind.
+   * Returns whether the write report contains an error for the given record kind. An error without
+   * a record kind applies to all kinds. All errors from ssyncd 1.0.0 lack a record kind.
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;

@@ -59,8 +59,8 @@ public final class DigestCommand extends BaseCommand {
   }
 
   /**
-   * Appends a row with the majority's record count and digest, followed by the members grouped by
-   * comparison result.
+   * Appends one row of the digest comparison table. The row shows the record count and digest on
+   * which most members agree. It then lists the members, grouped by comparison result.
    */
   private static void appendRow(
       StringBuilder out, String kind, String scope, List<MemberDigest> members) {

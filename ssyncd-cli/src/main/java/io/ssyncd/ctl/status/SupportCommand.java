@@ -64,10 +64,10 @@ public final class SupportCommand extends BaseCommand {
   private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
-   * Matches the sensitive text (replicated records and the output of hook programs) in log lines
-   * written by ssyncd 1.0.0, so that it can be removed from the support archive. Such lines remain
-   * in the log after an upgrade. Later versions mark sensitive text with {@link
-   * Redaction#markPrivate} instead.
+   * Matches sensitive text in log lines that ssyncd 1.0.0 wrote, so that the text can be removed
+   * from the support archive. The sensitive text consists of replicated records and the output of
+   * hook programs. Later versions need no pattern, because they mark such text with {@link
+   * Redaction#markPrivate}, but old lines remain in the log after an upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
@@ -144,8 +144,8 @@ public final class SupportCommand extends BaseCommand {
   }
 
   /**
-   * Deletes a partly written archive, which would block the next attempt. Returns a sentence for
-   * the error message if the deletion fails.
+   * Deletes a partly written archive, because an existing file would make the next attempt fail.
+   * Returns an empty string on success, or else a sentence to append to the error message.
    */
   private static String deleteIncompleteArchive(Path target) {
     try {

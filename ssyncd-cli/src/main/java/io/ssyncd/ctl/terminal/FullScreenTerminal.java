@@ -115,7 +115,8 @@ public final class FullScreenTerminal implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(restore);
     } catch (IllegalStateException e) {
-      // The JVM is already shutting down, so the hook cannot be removed.
+      // Ignore the failure to remove the shutdown hook, which means that the JVM is already
+      // shutting down.
     }
   }
 

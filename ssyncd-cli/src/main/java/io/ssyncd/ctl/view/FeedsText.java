@@ -48,8 +48,12 @@ public final class FeedsText {
   }
 
   /**
-   * The table row for one farm, table or map. {@code source} and {@code sink} give the status of
-   * reading and writing its records locally, and are empty views if this member has no such status.
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
+   *
+   * @param source the status of reading local changes; an empty view if this member has no such
+   *     status
+   * @param sink the status of writing records locally; an empty view if this member has no such
+   *     status
    */
   private record Row(String name, long records, SourceView source, Sink sink) {
     boolean hasProblem() {
@@ -166,8 +170,8 @@ public final class FeedsText {
       String kind = source.kind();
       String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = unlistedCounts.remove(name);
-      // If the source covers all xt_recent tables or all nftables maps, its row shows their
-      // combined record count.
+      // One status entry may stand for all xt_recent tables or all nftables maps. The row for such
+      // an entry shows their total record count.
       boolean all = coversAllTablesOrMaps(source);
       rows.add(
           new Row(

@@ -157,10 +157,11 @@ public final class StatusText {
   }
 
   /**
-   * Describes why keepalived is in the FAULT state, or returns an empty string if it is not. With
-   * the setting {@code gate = strict}, ssyncd deliberately forces keepalived into FAULT on a
-   * standby to keep the VIP away; the text then gives ssyncd's reason instead of reporting an
-   * error.
+   * Describes why keepalived is in the FAULT state. Returns an empty string if keepalived is in
+   * another state.
+   *
+   * <p>With the setting {@code gate = strict}, ssyncd itself forces FAULT on a standby to keep the
+   * VIP off that host. In that case, the text gives ssyncd's reason and reports no error.
    */
   private static String describeKeepalivedFault(Keepalived keepalived) {
     if (keepalived.trackValue() <= TRACK_FAULT) {
@@ -234,8 +235,9 @@ public final class StatusText {
   }
 
   /**
-   * Appends a line for each farm or table whose standby sync (writing replicated records to the
-   * local proxy or kernel) is paused. In verbose mode, appends the lag of all of them.
+   * Appends the status of standby sync, which is a follower's continuous writing of replicated
+   * records to its own proxy or kernel. Normally, only the farms and tables whose sync is paused
+   * get a line. In verbose mode, all farms and tables are listed with their lag.
    */
   private void appendStandbySync(boolean verbose) {
     for (StandbySync sink : status.standbySyncs()) {

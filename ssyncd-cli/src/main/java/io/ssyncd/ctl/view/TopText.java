@@ -126,8 +126,11 @@ public final class TopText {
   }
 
   /**
-   * A row of the table of farms, tables and maps. {@code source} is the status of reading local
-   * changes, and is an empty view if this member has no such status.
+   * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
+   * map.
+   *
+   * @param source the status of reading local changes; an empty view if this member has no such
+   *     status
    */
   private record Row(ScopeView scope, long records, SourceView source) {}
 

@@ -31,8 +31,8 @@ final class WarningsText {
     for (WarningView each : views) {
       Warning warning = each.toWarning();
       warnings.add(warning);
-      // Prefer the daemon's advice, because a newer daemon may know more warning codes. A 1.0.0
-      // daemon sends no advice.
+      // Prefer the advice that the daemon sent, because the daemon may be newer than ssyncdctl and
+      // know more warning codes. Fall back to the built-in advice, because ssyncd 1.0.0 sends none.
       advice.putIfAbsent(warning, each.adviceOr(WarningCatalogue.adviceFor(warning)));
     }
     StringBuilder out = new StringBuilder("\n");

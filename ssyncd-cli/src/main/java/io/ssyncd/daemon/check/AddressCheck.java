@@ -44,8 +44,9 @@ final class AddressCheck {
   }
 
   /**
-   * Returns whether a member's address lookup suggests that the cluster spans several hosts.
-   * Returns false for a loopback address, the wildcard address or a lookup that timed out.
+   * Returns whether the DNS result for a member's address suggests that the cluster runs on more
+   * than one host. Returns false for a loopback address, the wildcard address or a lookup that
+   * timed out.
    */
   private static boolean isNetworkAddress(HostLookup.Result result) {
     return result

@@ -1,7 +1,7 @@
 /**
- * Checks a valid configuration against this host, for {@code ssyncd --check} and at startup. The
- * results are not refreshed, so they are only printed or logged and never appear in {@code
- * ssyncdctl status}. Start with {@link SetupCheck}.
+ * Checks whether a syntactically valid configuration can work on this host. The checks run for
+ * {@code ssyncd --check} and once at startup. Their results would become stale, so they are only
+ * printed or logged, and never appear in {@code ssyncdctl status}. Start with {@link SetupCheck}.
  */
 @NullMarked
 package io.ssyncd.daemon.check;

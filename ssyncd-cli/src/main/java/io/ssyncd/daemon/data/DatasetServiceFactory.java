@@ -18,10 +18,11 @@ public final class DatasetServiceFactory {
   private DatasetServiceFactory() {}
 
   /**
-   * Creates the dataset service for a node that has not started yet.
+   * Creates the dataset replication service for a member that has not started yet.
    *
-   * @param hooks the hooks that start and stop the applications that write to the datasets
-   * @param node receives the state machine of the datasets
+   * @param hooks runs the operator's hook programs, which start and stop the applications that
+   *     write to the datasets
+   * @param node a callback that registers the datasets' replicated state machine with the member
    */
   public static OptionalService create(
       Settings settings, HookRunner hooks, Consumer<ClusterService> node) {

@@ -23,10 +23,9 @@ final class DatasetServicePart implements OptionalService {
   private final boolean hasDatasets;
 
   /**
-   * Creates the service.
+   * Creates an instance that takes ownership of the datasets and closes them when it is closed.
    *
-   * @param sets the datasets, which must not be queried before the node has started and are closed
-   *     with this object
+   * @param sets the datasets, which must not be queried before the member has started
    * @param hasDatasets whether at least one dataset is configured
    */
   DatasetServicePart(Datasets sets, boolean hasDatasets) {

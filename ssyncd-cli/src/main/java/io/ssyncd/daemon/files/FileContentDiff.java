@@ -42,9 +42,9 @@ final class FileContentDiff {
   /**
    * Prepares a comparison between a baseline file list and this host's current files.
    *
-   * @param requiredReadBits the file mode bits (group read, others read) that apply to the client.
-   *     A file's contents are shown only if the file has at least one of these bits. The value 0
-   *     shows the contents of all files.
+   * @param requiredReadBits a mask of the mode bits "group read" and "others read". The client may
+   *     see a file's contents only if the file has at least one bit of the mask. A mask of 0 turns
+   *     this restriction off.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
@@ -104,8 +104,9 @@ final class FileContentDiff {
   }
 
   /**
-   * Reads the local file, which is the only source of unpublished edits. Falls back to the stored
-   * contents if the file has become a symbolic link or no longer matches the entry's hash.
+   * Reads a file's contents from the file set's directory, because edits that are not yet published
+   * exist only in that directory. Reads the copy in the content store instead if the file has
+   * become a symbolic link or no longer matches the entry's hash.
    */
   private byte[] readLocal(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());

@@ -21,9 +21,9 @@ final class FileReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * Maps each directory to a mask of the mode bits "group read" and "others read". A bit is set
-   * only if the group, or other users, can enter the directory and all its ancestors, and can
-   * therefore reach the files inside.
+   * Records who can reach the files in each directory, as a mask of file mode bits. The "group
+   * read" bit is set if the group can enter the directory and all its ancestors. The "others read"
+   * bit means the same for all other users.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
@@ -36,8 +36,9 @@ final class FileReadPermissions {
     readBitsByDirectory.put("", readBitsAllowedByAncestors(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
-        // Reading a file requires search (x) permission on its directory. The shift moves each x
-        // bit to the position of the r bit.
+        // Reading a file requires execute (x) permission on its directory. Shift the directory's x
+        // bits to the positions of the read (r) bits, so that they can mask a file's read
+        // permissions.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
         readBitsByDirectory.put(entry.path(), parentReadBits(entry) & searchBits);
       }
@@ -52,9 +53,9 @@ final class FileReadPermissions {
   }
 
   /**
-   * Returns the mask of the mode bits "group read" and "others read" for those users who can enter
-   * the entry's parent directory. Returns 0 if that directory is unknown. A manifest lists each
-   * directory before its contents, so the parent's mask has normally been computed.
+   * Returns who can enter the entry's parent directory, as a mask of the mode bits "group read" and
+   * "others read". Returns 0 if the parent's mask has not been computed. That is unusual, because a
+   * file list names each directory before its contents.
    */
   private int parentReadBits(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');

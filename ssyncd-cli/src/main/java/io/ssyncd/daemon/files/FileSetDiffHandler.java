@@ -67,9 +67,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // Also report the local files that this member cannot replicate. The local file list (manifest)
-    // shows such files as they were last published, so comparing the two file lists would miss
-    // their changes.
+    // Report separately the local files that this member cannot replicate. Comparing the file lists
+    // misses changes to these files, because the local file list still describes their last
+    // published state.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =

@@ -14,8 +14,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Handles {@code files-dismiss}, which marks conflict copies as resolved. Unlike the other file set
- * commands, this one also works on a member that does not hold the file set.
+ * Handles {@code files-dismiss}, which marks conflict copies as resolved. A conflict copy is a
+ * locally edited file that ssyncd saved before overwriting it. Unlike the other file set commands,
+ * this command also works on a member that does not hold the file set.
  */
 public final class FileSetDismissHandler implements ControlHandler {
   private final FileSets sets;

@@ -71,9 +71,9 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // Compare the path's entry with its entry in the preceding version. The oldest
-              // retained version has no stored predecessor, so it counts as changing the path if it
-              // contains the path.
+              // A version changed the path if the file differs from that in the preceding version.
+              // The predecessor of the oldest retained version is no longer stored, so the file is
+              // treated as absent from that predecessor.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.entriesDiffer(before.orElse(null), now.orElse(null));
             })

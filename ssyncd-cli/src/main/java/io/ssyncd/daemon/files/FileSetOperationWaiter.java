@@ -42,8 +42,8 @@ final class FileSetOperationWaiter {
   }
 
   /**
-   * Rethrows a failure that a handler can report to the client. Any other failure is a bug, and is
-   * returned wrapped for the caller to throw.
+   * Rethrows the failure if a handler can report it to the client. Any other failure is a bug. Such
+   * a failure is wrapped in an IllegalStateException and returned, so that the caller can throw it.
    */
   private static IllegalStateException rethrowIfExpected(Throwable cause)
       throws RefusedException, LogUnavailableException {
@@ -57,8 +57,8 @@ final class FileSetOperationWaiter {
       throw misuse;
     }
     if (cause instanceof IOException failed) {
-      // Wrap the IOException from the disk or from another member, because callers take a plain
-      // IOException to mean that the control client has disconnected.
+      // This IOException came from the disk or from another member. Convert it to another exception
+      // type, because callers interpret an IOException as a disconnected control client.
       throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
     }
     return new IllegalStateException("a file set command failed unexpectedly", cause);

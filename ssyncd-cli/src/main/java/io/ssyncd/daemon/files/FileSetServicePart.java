@@ -21,10 +21,9 @@ public final class FileSetServicePart implements OptionalService {
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 
   /**
-   * Creates the service.
+   * Creates an instance that takes ownership of the file sets and closes them when it is closed.
    *
-   * @param sets the file sets, which must not be queried before the node has started and are closed
-   *     with this object
+   * @param sets the file sets, which must not be queried before the member has started
    */
   FileSetServicePart(FileSets sets) {
     this.sets = sets;

@@ -37,8 +37,9 @@ final class SystemdSandboxCheck {
   }
 
   /**
-   * Returns a check for the current process. Unreadable capabilities are assumed to be granted; the
-   * operation that needs them will report any failure.
+   * Creates a sandbox check for the current process. If the process's Linux capabilities cannot be
+   * read, the check assumes that all are granted. A missing capability is then reported by the
+   * operation that needs it.
    */
   static SystemdSandboxCheck forCurrentProcess() {
     return new SystemdSandboxCheck(
@@ -58,9 +59,11 @@ final class SystemdSandboxCheck {
   }
 
   /**
-   * Returns whether an existing directory is read-only for this process. Uses access(2), because
-   * {@link java.nio.file.FileStore} describes the disk's first mount rather than the systemd unit's
-   * bind mount. Returns false for a missing directory, which another check reports.
+   * Returns whether an existing directory is read-only for this process. Returns false for a
+   * missing directory, because another check reports that problem.
+   *
+   * <p>The method uses access(2), because {@link java.nio.file.FileStore} would overlook the
+   * read-only bind mounts that systemd creates for the daemon.
    */
   private static boolean isReadOnly(Path directory) {
     return Files.isDirectory(directory) && !Files.isWritable(directory);

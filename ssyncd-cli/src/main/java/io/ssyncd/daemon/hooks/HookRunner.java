@@ -128,9 +128,9 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
   }
 
   /**
-   * Queues the {@code data-live} hook, which starts the applications that use a dataset that has
-   * become writable. Does nothing if this member is no longer the leader, because the {@code
-   * draining} hook that stops those applications has already been triggered.
+   * Queues the {@code data-live} hook, which starts the applications that use a newly writable
+   * dataset. Does nothing if this member has stepped down as leader, because the applications must
+   * then stay stopped.
    */
   public void onDatasetLive(String set) {
     lock.lock();

@@ -23,8 +23,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class LegacyCommandTranslator {
   /**
-   * The limit on the total size of all responses being built or sent. A response that exceeds the
-   * limit is truncated. The legacy C++ ssyncdctl accepts a response of this size.
+   * The maximum total size of all responses to the legacy C++ ssyncdctl that are in memory at once.
+   * A response is truncated when this limit is reached. The legacy tool can read a single response
+   * of this size.
    */
   static final int MAX_BYTES = 64 * 1024 * 1024;
 
@@ -188,8 +189,8 @@ public final class LegacyCommandTranslator {
     }
 
     /**
-     * Returns whether replication of the command's record kind (Pound sessions or xt_recent
-     * entries) was entirely stopped before the command ran.
+     * Returns true if no replication of this record type (Pound sessions or xt_recent entries) was
+     * running before the command.
      */
     boolean wasReplicationStoppedBefore() {
       return result.path("first").asBoolean();

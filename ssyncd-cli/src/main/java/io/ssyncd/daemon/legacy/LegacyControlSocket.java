@@ -187,8 +187,8 @@ final class LegacyControlSocket implements AutoCloseable {
   }
 
   /**
-   * Reads one request. Returns empty if the client sent nothing or a malformed request; a malformed
-   * request has then already received an error response.
+   * Reads one request. Returns empty if the client sent nothing. If the request is malformed, sends
+   * an error response and returns empty.
    */
   private Optional<LegacyControlRequest> readRequest(SocketChannel client) throws IOException {
     ByteBuffer in = ByteBuffer.allocate(LegacyControlRequest.MAX_BYTES);

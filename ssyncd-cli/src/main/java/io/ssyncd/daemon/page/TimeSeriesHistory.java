@@ -79,8 +79,8 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is the given value. Its older samples are 0 back to
-   * the start of this history's recording, and unknown before that.
+   * Creates a time series whose newest sample is the given value. Earlier intervals are filled with
+   * 0, or marked as unknown if sampling had not started yet.
    */
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];

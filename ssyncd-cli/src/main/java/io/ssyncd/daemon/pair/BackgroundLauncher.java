@@ -193,11 +193,11 @@ public final class BackgroundLauncher {
   }
 
   /**
-   * Prints the startup output of a daemon that has exited, and deletes the file if all output was
-   * printed.
+   * Prints the file that holds the startup output of a daemon that has exited. Deletes the file if
+   * it was printed completely.
    *
-   * @param alreadyExisted whether the file already existed; such a file may belong to another
-   *     daemon and is kept
+   * @param alreadyExisted true if the file existed before this launch; it is then kept, because it
+   *     may belong to another daemon
    */
   void printAndDeleteStartupOutput(Path startupOutput, boolean alreadyExisted) {
     if (printStartupOutput(startupOutput) && !alreadyExisted) {

@@ -39,9 +39,8 @@ final class PairBackupStartup {
    */
   Optional<Settings> resumeWithExistingData() throws PairStartupException {
     if (node.identity().isEmpty()) {
-      // Save the command-line options to the data directory before joining the cluster. That file
-      // is how a later start recognises the directory as created by "ssyncd -M" or "ssyncd -B"
-      // (pair mode).
+      // Save the command-line options in the data directory before joining the cluster. The saved
+      // options tell the next start that "ssyncd -M" or "ssyncd -B" created the directory.
       node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }

@@ -25,8 +25,8 @@ public final class PairStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * If the daemon that holds the data directory's lock still responds to a ping after this time, it
-   * is assumed not to be shutting down.
+   * How long to wait before pinging a previous daemon that still locks the data directory. If that
+   * daemon responds, it is not shutting down, so this daemon's startup fails.
    */
   private static final Duration PING_PREVIOUS_DAEMON_AFTER = Duration.ofSeconds(2);
 

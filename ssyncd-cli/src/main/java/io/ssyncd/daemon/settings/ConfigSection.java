@@ -53,7 +53,8 @@ final class ConfigSection implements KindSettings {
   private final Set<String> known = new LinkedHashSet<>();
 
   /**
-   * Caches the subsections, so that several readers of one subsection share its set of known keys.
+   * The subsections opened so far, by key. They are reused because each instance tracks which of
+   * its keys were read, in order to report the unread keys as unknown.
    */
   private final Map<String, ConfigSection> sections = new LinkedHashMap<>();
 
@@ -379,8 +380,8 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // The whole section is a HOCON substitution, such as ${other}, so its keys have no lines of
-      // their own. Errors then use the line numbers of the referenced section.
+      // HOCON throws NotResolved if the whole section is a reference such as ${other}. Return null,
+      // so that error messages use the line numbers of the referenced section.
       return null;
     }
   }

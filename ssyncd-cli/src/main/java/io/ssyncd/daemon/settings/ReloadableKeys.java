@@ -19,9 +19,9 @@ public final class ReloadableKeys {
   private ReloadableKeys() {}
 
   /**
-   * Returns a regular expression for the replication settings that can be reloaded without a
-   * restart: {@code follower}, {@code cluster.members} and the section of each record kind, such as
-   * {@code http}.
+   * Returns a regular expression that matches the replication settings that can be reloaded without
+   * a restart. These are the keys below {@code follower}, {@code cluster.members}, and the section
+   * of each record type, such as {@code http}.
    */
   public static String nodeKeyPattern() {
     return RecordKinds.all().keySet().stream()

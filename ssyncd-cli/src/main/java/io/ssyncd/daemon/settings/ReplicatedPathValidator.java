@@ -44,10 +44,16 @@ final class ReplicatedPathValidator {
 
   private final Path dataDirectory;
 
-  /** The files that the daemon trusts or executes, by the name used in error messages. */
+  /**
+   * The daemon's own files and programs, which no replicated directory may contain. Each map key
+   * describes the file in error messages.
+   */
   private final Map<String, Path> protectedFiles = new TreeMap<>();
 
-  /** The replicated paths accepted so far, by the name used in error messages. */
+  /**
+   * The replicated directories that have passed validation. Each map key describes the directory in
+   * error messages.
+   */
   private final Map<String, Path> reservedPaths = new LinkedHashMap<>();
 
   /**

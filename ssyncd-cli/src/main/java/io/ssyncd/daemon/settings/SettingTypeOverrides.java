@@ -6,9 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Lists the types and defaults that {@link ConfigKeyRecorder} cannot detect, for the generated
- * configuration documentation. This applies to keys that are parsed from a string, are read only
- * when present, or have a default that depends on other keys.
+ * Supplies types and defaults for the generated configuration reference where {@link
+ * ConfigKeyRecorder} cannot detect them. Detection fails if a key is parsed from a string, is read
+ * only when present, or has a default that depends on other keys.
  */
 final class SettingTypeOverrides {
   private static final String COMMAND = "program path, or list of path and arguments";

@@ -50,8 +50,8 @@ record DatasetCatalogue(
       @Nullable Generation pinned,
       long lastContactMs) {
     /**
-     * Returns the state of a replica that has not diverged, which means that its newest generation
-     * is an ancestor of the live dataset.
+     * Creates the state of a replica that has not diverged: its newest snapshot is part of the
+     * history of the leader's dataset.
      */
     static ReplicaState ofNonDivergedReplica(
         @Nullable Generation newestGeneration, @Nullable Generation needed, long lastContactMs) {
@@ -82,7 +82,10 @@ record DatasetCatalogue(
         generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
   }
 
-  /** Returns the generations at which the other members' next incremental transfers can start. */
+  /**
+   * Returns the snapshots that the other members need as the base of their next incremental
+   * transfer.
+   */
   Set<GenerationName> incrementalBases() {
     return replicas.values().stream()
         .flatMap(ReplicaState::incrementalBases)
@@ -102,8 +105,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns whether the member with the live dataset took this snapshot, but has not yet committed
-   * it to the Raft log.
+   * Returns whether the snapshot was taken by the leader that wrote this catalogue, and is newer
+   * than every snapshot committed to the Raft log.
    */
   boolean isUncommittedSnapshot(GenerationName name) {
     return name.epoch() == epoch && name.number() > newest().name().number();
@@ -126,8 +129,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy that records the newest generation that a member's replica has, and the
-   * generation that the member may pull next.
+   * Returns a copy of this catalogue with one member's replica state updated. The state consists of
+   * the member's newest complete snapshot and the snapshot offered to that member next.
    */
   DatasetCatalogue withReplicaReport(
       String member,
@@ -153,9 +156,9 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy in which the dataset is live on member {@code by}, starting from generation
-   * {@code from}. Later generations are dropped, and replicas that contain them are marked as
-   * diverged.
+   * Returns the catalogue after a failover in which member {@code by} makes snapshot {@code from}
+   * writable. Later snapshots are removed from the catalogue, and replicas that contain them are
+   * marked as diverged.
    */
   DatasetCatalogue afterTakeover(long inEpoch, String by, String id, Generation from, long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
@@ -192,8 +195,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy without removed members, and without the generations that neither the retention
-   * policy nor a replica needs.
+   * Returns a copy of this catalogue after applying the retention policy. Expired snapshots are
+   * omitted unless a replica needs them. Members that have left the cluster are also omitted.
    */
   DatasetCatalogue afterRetention(DataConfig config, List<ClusterLink.Member> members, long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>();

@@ -35,8 +35,8 @@ final class DatasetLeader {
   private volatile @Nullable Term latestTerm;
 
   /**
-   * The current attempt to take over the dataset after this member's election; null before the
-   * first attempt. A retry reuses this object unless the dataset's entry in the Raft log has
+   * The state of making the dataset writable on this member after its election; null before the
+   * first attempt. Retries reuse this object unless the dataset's state in the Raft log has
    * changed.
    */
   private @Nullable DatasetTakeover takeover;
@@ -167,8 +167,8 @@ final class DatasetLeader {
       applications.onDatasetLive(name);
       term.ready().complete(null);
     } else {
-      // Remount any child dataset that was unmounted, because files written to its bare mount point
-      // would not be replicated.
+      // The dataset is already writable, so goLive only remounts child datasets that were
+      // unmounted. Files written to an unmounted child's mount point would not be replicated.
       local.disk.goLive(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {

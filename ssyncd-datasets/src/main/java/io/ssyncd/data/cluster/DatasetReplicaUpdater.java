@@ -48,9 +48,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed to prepare the local disk, which means moving
-   * data away from the dataset's writable location and rolling back the replica. This member could
-   * then not take over the dataset as leader either, because a takeover begins with the same steps.
+   * Returns whether the last replication cycle failed to prepare the local disk. Preparing means
+   * clearing the location that applications use, and rolling back the replica. A failover needs the
+   * same steps, so it would also fail on this member.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
@@ -125,9 +125,9 @@ final class DatasetReplicaUpdater {
           offer -> local.pull(new OfferedGeneration(offered.generation(), offer), catalogue));
       return offered.generation();
     } catch (IOException e) {
-      // Remember an interrupted transfer so that it is resumed, unless the local file system
-      // rejected the snapshot (DatasetException). The cause of a rejection, such as too much data,
-      // may be gone in the next snapshot.
+      // If the connection broke, remember the snapshot so that its transfer is resumed. Do not
+      // resume after a DatasetException (a local file system error, such as too much data), because
+      // a newer snapshot may not cause that error.
       interruptedGeneration = e instanceof DatasetException ? null : offered.generation();
       throw e;
     }

@@ -111,8 +111,8 @@ final class DatasetSupervisor {
   }
 
   /**
-   * Wakes a dataset's worker thread if the leader epoch or the list of snapshots has changed.
-   * Progress reports from standbys and this member's own snapshots do not wake the worker.
+   * Wakes a dataset's worker thread when the leadership changes. On a standby, a change in the
+   * leader's list of snapshots also wakes the worker.
    */
   private void wakeIfChanged(String name, DatasetWorker worker, long epoch) {
     DatasetCatalogue now = cluster.catalogue(name);
@@ -195,9 +195,9 @@ final class DatasetSupervisor {
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
       boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the leadership transfer if this snapshot reveals a new nested mount or subvolume
-        // that is not replicated. The next leader was judged ready before that gap in its replica
-        // was known.
+        // Cancel the leadership transfer if this snapshot reveals a new nested mount or subvolume.
+        // Such data is not replicated, and the successor's readiness was checked before this was
+        // known.
         if (takeSnapshotOnLeader(set).incomplete() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

@@ -30,8 +30,8 @@ final class DatasetTakeover {
   private final DatasetCatalogue catalogue;
 
   /**
-   * The takeover has its own throttle, so that a dataset that no member currently serves does not
-   * wait behind another dataset's full transfer.
+   * Limits the transfers of this failover. It is separate from the throttle of regular replication,
+   * so that an unavailable dataset never waits for another dataset's full transfer.
    */
   private final TransferThrottle throttle;
 
@@ -90,13 +90,13 @@ final class DatasetTakeover {
     newestLocal =
         wasLiveLocally ? local.findLastTakenGeneration(catalogue) : findNewestLocalGeneration();
     if (newestLocal == null) {
-      // This member has no replica and a full transfer is slow, so pull while the previous leader
-      // still serves the dataset.
+      // This member has no replica and needs a slow full transfer. Run that transfer before asking
+      // the previous leader to take the dataset offline, to keep the outage short.
       pullNewest();
     }
     if (!wasLiveLocally) {
-      // Request the dataset from the previous leader even if that member has left Raft, because a
-      // stopping daemon waits for this request.
+      // Ask the previous leader to hand over the dataset even if it no longer responds through
+      // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
       pull(catalogue.liveMember(), remote -> remote.requestRelease(epoch, catalogue));
     }
     pullNewest();
@@ -137,7 +137,8 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          // The snapshot is the same, but the sender confirmed more recently that it is up to date.
+          // This member already has the offered snapshot. Adopt the sender's record of it, which
+          // says when the snapshot was last confirmed to be up to date.
           newestLocal = offered.generation();
         }
         return;
@@ -156,9 +157,9 @@ final class DatasetTakeover {
         if (System.nanoTime() - retryDeadlineNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            // A reachable member has newer data, but pulling that data keeps failing. Fail this
-            // takeover once, so that another member can become leader. The next attempt makes the
-            // older local replica writable, because old data is better than none.
+            // A reachable member has newer data, but pulling that data keeps failing. Throw the
+            // first time, so that another member can become leader. On the next attempt, use the
+            // older local replica, because old data is better than none.
             yieldedOnce = true;
             throw e;
           }

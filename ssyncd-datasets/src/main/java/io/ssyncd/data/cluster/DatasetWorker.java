@@ -87,8 +87,9 @@ final class DatasetWorker {
   }
 
   /**
-   * Called when this member becomes the leader. The future completes when the dataset is writable
-   * on this member, or immediately if its replication has not been started.
+   * Called when this member becomes the leader. Returns a future that completes when the dataset is
+   * writable on this member. The future completes immediately if no operator has started
+   * replication of the dataset.
    */
   CompletableFuture<Void> onPromoted(long epoch, WriteOrder.Fence fence) {
     CompletableFuture<Void> ready = leader.beginTerm(epoch, fence);
@@ -129,8 +130,8 @@ final class DatasetWorker {
   }
 
   /**
-   * Returns whether the dataset was last writable on this member and no newer leader has requested
-   * its handover yet.
+   * Returns whether this member was the last leader to serve the dataset, and is still waiting for
+   * a new leader to request it.
    */
   boolean isAwaitingHandoverRequest() {
     DatasetCatalogue catalogue = cluster.catalogue(name);
@@ -298,9 +299,9 @@ final class DatasetWorker {
         local.disk.checkHostRequirements();
       }
       local.disk.recover(catalogue.epoch());
-      // Report that this leader has data even if an operator replaced the writable dataset with one
-      // that has a different ID. The member then stays leader until the operator restarts
-      // replication with "ssyncdctl data start --force".
+      // On the current leader, hasData is true even if an operator has replaced the writable
+      // dataset with a different one. This keeps the member leader until the operator runs
+      // "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

@@ -9,10 +9,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces an incremental transfer that keeps failing with a full one. Only failures of {@code zfs}
- * or {@code btrfs} count, because a full copy does not help with a broken connection or a full
- * disk. A {@link DatasetTakeover} does not use this fallback, because no member would serve the
- * dataset during the copy. Not thread-safe.
+ * Switches to a full transfer when incremental transfers keep failing. Only errors from {@code zfs}
+ * or {@code btrfs} count as failures, because a full transfer cannot fix a broken connection or a
+ * full disk.
+ *
+ * <p>A failover ({@link DatasetTakeover}) does not use this class, because the dataset would be
+ * unavailable during the full transfer. Not thread-safe.
  */
 final class FullCopyFallback {
   /** The number of consecutive failures after which the next transfer is a full one. */

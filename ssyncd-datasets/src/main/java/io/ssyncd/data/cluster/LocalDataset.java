@@ -136,9 +136,8 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveId()
-        // If a dataset still exists after takeOffline, it is the replicated dataset and needs a
-        // final snapshot. takeOffline has already moved any unrelated dataset away into a preserved
-        // copy.
+        // takeOffline moves an unrelated dataset away. A dataset that still exists is therefore the
+        // replicated one, and needs a final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
@@ -227,11 +226,11 @@ final class LocalDataset {
   }
 
   /**
-   * Checks the free disk space. Below {@code data.min-free}, deletes one old snapshot and throws,
-   * so that no new snapshot is added.
+   * Throws if the free disk space is below {@code data.min-free}, so that the caller adds no
+   * snapshot. Before throwing, deletes one old snapshot to free space.
    *
-   * @param reachable selects the members whose base snapshots are kept, so that those members need
-   *     no full transfer
+   * @param reachable tests whether a member is reachable; the snapshots that reachable members need
+   *     for incremental transfers are kept
    */
   void requireFreeSpace(DatasetCatalogue catalogue, Predicate<String> reachable)
       throws IOException {

@@ -27,9 +27,9 @@ final class LocalDatasetState {
   volatile boolean inspected;
 
   /**
-   * Whether this member failed to make the dataset writable after becoming leader. The supervisor's
-   * thread resets this field only once the dataset is writable on some leader. An earlier reset
-   * would let leadership rotate endlessly among failing members.
+   * Whether this member failed to make the dataset writable after becoming leader. The {@link
+   * DatasetSupervisor} thread clears this field once any leader has made the dataset writable.
+   * Clearing it earlier would let failing members pass leadership to each other forever.
    */
   volatile boolean takeoverFailed;
 

@@ -31,9 +31,8 @@ final class ReplicaAgeCheck {
   private String leader = "";
 
   /**
-   * The snapshot generation in the leader's most recent Raft commit for this dataset. The leader
-   * commits its newest generation again in every snapshot interval, even if the data has not
-   * changed.
+   * The newest snapshot that the leader has committed to the Raft log. The leader repeats this
+   * commit in every snapshot interval, even if no data has changed.
    */
   private @Nullable Generation confirmed;
 
@@ -101,9 +100,8 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Judge the replica's age by the snapshots' timestamps only if the replica is at least two
-      // snapshots behind. If it is one snapshot behind, the two timestamps may come from the clocks
-      // of different leaders.
+      // Compare snapshot timestamps only if the replica is at least two snapshots behind. Two
+      // consecutive snapshots may have been taken by different leaders, whose clocks can differ.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.confirmedMs() - held.confirmedMs()
@@ -124,8 +122,9 @@ final class ReplicaAgeCheck {
   }
 
   /**
-   * Returns the leader's observed snapshot interval, or this member's configured interval if that
-   * is longer. The longest observed interval is ignored, because it may have been an outage.
+   * Returns the expected time between snapshots: the larger of the locally configured interval and
+   * the interval observed from the leader. The observed interval is the second longest recent gap,
+   * because the longest gap may have been an outage.
    */
   private Duration effectiveInterval() {
     long usualNanos =

@@ -127,9 +127,9 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Moves snapshots that inherited their btrfs "received UUID" out of replication into preserved
-   * copies. Release 1.0.0 gave all snapshots of a received subvolume the same UUID. Such snapshots
-   * can be neither sent nor distinguished, so their data may exist on no other member.
+   * Stops replicating the snapshots that inherited their btrfs "received UUID", and keeps them for
+   * the operator. ssyncd 1.0.0 created such snapshots. They share one UUID, so they can be neither
+   * sent nor told apart, and their data may exist on no other member.
    */
   private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -265,8 +265,8 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
-    // Clear the path of the writable subvolume now, so that any failure occurs before the takeover
-    // is committed to the Raft log.
+    // Move existing data away from the live path now. If that fails, the failover is aborted before
+    // it is committed to the Raft log.
     clearLiveLocation(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;

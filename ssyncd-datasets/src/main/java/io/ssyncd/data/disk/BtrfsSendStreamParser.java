@@ -20,8 +20,8 @@ final class BtrfsSendStreamParser {
   private BtrfsSendStreamParser() {}
 
   /**
-   * Returns the size that the stream's changes would have with their file data, or 0 if there are
-   * no changes.
+   * Reads a btrfs send stream that omits file data, and returns the number of changed bytes that it
+   * describes, including the omitted data. Returns 0 if nothing changed.
    */
   static long changedBytes(InputStream from) throws IOException {
     long bytes = 0;

@@ -18,14 +18,17 @@ final class BtrfsSubvolumes {
   private final FileSystemCommand btrfs;
 
   /**
-   * The output of {@code btrfs subvolume show}.
+   * A subvolume as described by {@code btrfs subvolume show}.
    *
-   * @param number the subvolume id, which is larger for each new subvolume
-   * @param id the UUID that {@code btrfs send} gives it: its received UUID, or else its own
-   * @param createdTransaction the transaction that created it
-   * @param changedTransaction the last transaction that changed it
-   * @param hasReceivedUuid whether it has a received UUID, which its read-only snapshots inherit
-   * @param hasInheritedUuid whether it has that UUID without having been received itself
+   * @param number the numeric subvolume ID, which is larger for each new subvolume
+   * @param id the UUID by which {@code btrfs send} identifies the subvolume: the "received UUID" if
+   *     there is one, otherwise the subvolume's own UUID
+   * @param createdTransaction the btrfs transaction that created the subvolume
+   * @param changedTransaction the last btrfs transaction that changed the subvolume
+   * @param hasReceivedUuid whether a "received UUID" is set; {@code btrfs receive} sets it, and
+   *     read-only snapshots inherit it
+   * @param hasInheritedUuid whether the "received UUID" was inherited rather than set by {@code
+   *     btrfs receive}
    */
   record Subvolume(
       long number,
@@ -54,8 +57,9 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // "Receive transid" reveals an inherited received UUID: a snapshot inherits both values, so its
-    // transid is older than its own creation. The field is missing before btrfs-progs 5.14.2.
+    // Detect whether the "Received UUID" was inherited from the snapshot's source. In that case
+    // "Receive transid" was inherited too, and is lower than the transaction that created the
+    // snapshot. btrfs-progs prints this field only since 5.14.2.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

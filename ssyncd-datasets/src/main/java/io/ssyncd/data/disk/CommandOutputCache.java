@@ -22,7 +22,7 @@ final class CommandOutputCache {
 
   private record CachedOutput(List<String> lines, long atNanos) {}
 
-  /** Runs a command whose output is not cached. */
+  /** Runs a command on a cache miss, and returns its output lines. */
   interface Loader {
     List<String> load(List<String> command) throws IOException;
   }

@@ -7,11 +7,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Evidence that data may be destroyed, which every delete, rollback, prune and replace requires.
- * Data is destroyed only if it exists elsewhere, is a superseded generation, or was named in {@code
- * data drop}. The factory methods are the only accepted grounds, and {@link
- * FileSystemCommand#destroy} is the only way to run a destructive command. If a proof is invalid,
- * the driver keeps the data and reports it.
+ * Evidence that data is safe to delete. Every delete, rollback, prune and replace requires a valid
+ * proof, which {@link FileSystemCommand#destroy} enforces.
+ *
+ * <p>Data is safe to delete only if it exists elsewhere, is a snapshot superseded by a later one,
+ * or was named in {@code ssyncdctl data drop}. Each accepted reason has a factory method. If a
+ * proof is invalid, the driver keeps the data and reports it.
  */
 final class DeletionProof {
   private final String subject;

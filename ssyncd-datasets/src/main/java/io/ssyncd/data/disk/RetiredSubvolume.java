@@ -14,11 +14,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Safely deletes a subvolume that was writable while this member was the leader. btrfs deletes a
- * subvolume even while it is being written, and not every writer can be detected. The subvolume is
- * therefore first made read-only and quarantined as {@code www.retired-TRANSACTION}. If an already
- * open file is still written during the quarantine, the subvolume is kept as a preserved copy
- * instead of being deleted.
+ * Delays the deletion of a former leader's writable subvolume, so that late writes are not lost.
+ * btrfs deletes a subvolume even during writes, and ssyncd cannot detect every writer.
+ *
+ * <p>The subvolume is made read-only and renamed to {@code www.retired-TRANSACTION} for a waiting
+ * period (the quarantine). If a process writes to an already open file during that period, the
+ * subvolume is kept for the operator instead of being deleted.
  */
 final class RetiredSubvolume {
   /**
@@ -56,8 +57,9 @@ final class RetiredSubvolume {
   }
 
   /**
-   * Starts the quarantine of a subvolume. The previously retired subvolume is left to the next
-   * {@link #deleteOrPreserveQuarantined}, so that a handover does not wait for a deletion.
+   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. An earlier
+   * quarantined subvolume is deleted later, by {@link #deleteOrPreserveQuarantined}, so that
+   * deletion does not slow down a leadership transfer.
    *
    * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
    * @param exports the export table of the kernel's NFS server

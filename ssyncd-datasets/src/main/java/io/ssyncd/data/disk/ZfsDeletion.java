@@ -123,8 +123,9 @@ final class ZfsDeletion {
   }
 
   /**
-   * Compares a dataset with a snapshot by taking a temporary snapshot. Only a send stream
-   * distinguishes real changes from ZFS's own bookkeeping.
+   * Returns whether a dataset's contents have changed since the given snapshot. Takes a temporary
+   * snapshot and measures the send stream between the two, because the ZFS property {@code written}
+   * also counts internal metadata updates.
    */
   private boolean hasChangedSince(ZfsDatasetInfo part, SnapshotOrBookmark last) throws IOException {
     String probe = part.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
@@ -141,9 +142,9 @@ final class ZfsDeletion {
   }
 
   /**
-   * Returns a reason to keep each snapshot that does not come from an interrupted transfer. A
-   * transfer was complete if the replica's top dataset has the snapshot, because the top dataset is
-   * received last.
+   * Returns one explanation for each snapshot that must be kept. Only snapshots left by an
+   * interrupted transfer may be deleted. A transfer receives the top-level dataset last, so the
+   * transfer was complete if that dataset has the snapshot.
    */
   private static List<String> findReasonsToKeepSnapshots(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {

@@ -180,8 +180,9 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // The replicated dataset is renamed between the replica name and the live name. If both names
-    // exist, the live name must belong to an unrelated dataset.
+    // A failover renames the replica to the live name, so the replicated dataset has only one of
+    // the two names. If the replica still exists, the dataset with the live name is an unrelated
+    // one.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :
@@ -244,8 +245,8 @@ final class ZfsDriver implements DatasetDriver {
         break;
       }
     }
-    // Clear the mount points now, so that a failure occurs before the takeover is committed to the
-    // Raft log.
+    // Move local files away from the mount points now. If that fails, the failover is aborted
+    // before it is committed to the Raft log.
     new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
     String guid = pool.guid(pool.replica);
     if (guid == null) {

@@ -15,8 +15,8 @@ final class ZfsHostProperties {
   private static final Logger log = LoggerFactory.getLogger(ZfsHostProperties.class);
 
   /**
-   * The properties that are not copied. ssyncd sets {@code canmount} itself, and the others belong
-   * to an encryption root.
+   * The ZFS properties that are not copied to a replacement dataset. ssyncd sets {@code canmount}
+   * itself. {@code keylocation} and {@code pbkdf2iters} apply only to a ZFS encryption root.
    */
   private static final Set<String> SKIPPED = Set.of("canmount", "keylocation", "pbkdf2iters");
 

@@ -45,10 +45,10 @@ final class ZfsIntentLogs {
   }
 
   /**
-   * Replays the intent log of a replica dataset, unless it is encrypted. The first mount after a
-   * receive modifies an encrypted dataset, even if read-only, because OpenZFS then computes its
-   * user accounting. An encrypted replica has an intent log only if an operator mounted it or
-   * release 1.0.0 took it offline.
+   * Replays the ZFS intent log of an unencrypted replica by mounting the replica. Encrypted
+   * replicas are skipped, because even a read-only mount after a receive modifies them (OpenZFS
+   * computes user accounting). Skipping is normally harmless: an encrypted replica has an intent
+   * log only if an operator mounted it or ssyncd 1.0.0 took it offline.
    */
   void replayUnlessEncrypted(ZfsDatasetInfo part) throws IOException {
     if (!part.isEncrypted()) {
@@ -66,8 +66,8 @@ final class ZfsIntentLogs {
     }
     Path point = Files.createDirectory(Files.createTempDirectory(PREFIX).resolve("mnt"));
     try {
-      // Call mount(8) without its helper, because "zfs mount" and mount.zfs accept only the
-      // dataset's own mount point.
+      // Run "mount -i", which bypasses the mount.zfs program. Both mount.zfs and "zfs mount" refuse
+      // any directory except the dataset's configured mount point.
       mount.run("-cin", "-t", "zfs", "-o", "ro,nosuid,nodev", part.name(), point.toString());
     } catch (DatasetException e) {
       deleteTemporaryMountPoint(point);

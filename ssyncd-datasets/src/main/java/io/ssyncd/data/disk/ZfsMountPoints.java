@@ -140,8 +140,8 @@ final class ZfsMountPoints {
   }
 
   /**
-   * Returns the outermost mount points of the dataset tree on which the dataset is not mounted yet.
-   * These mount points are still ordinary directories of the host's own file systems.
+   * Returns the mount points that are still plain directories of the host, because their dataset is
+   * not mounted. Mount points nested below another returned mount point are omitted.
    */
   private List<MountPoint> findUnmountedTopLevelMountPoints() {
     List<Path> mounted =

@@ -28,8 +28,9 @@ final class ZfsOffer implements SnapshotOffer {
   private static final Pattern TARGET_GUID = Pattern.compile("\\s*toguid = 0x([0-9a-f]{1,16})");
 
   /**
-   * Matches the resume token flags of saved and raw streams, which ssyncd never sends. For a saved
-   * stream, ZFS selects the dataset by name instead of by GUID.
+   * Matches the flags {@code savedok} and {@code rawok} in a decoded ZFS resume token. ssyncd never
+   * sends such streams. With {@code savedok}, ZFS would select the dataset by name, which bypasses
+   * the check of the token's GUID.
    */
   private static final Pattern UNSUPPORTED_STREAM_FLAG =
       Pattern.compile("\\s*(savedok|rawok)\\b.*");

@@ -33,8 +33,9 @@ import org.slf4j.LoggerFactory;
  */
 final class ZfsPool {
   /**
-   * The ZFS user property on a received snapshot that stores the path to which its dataset must be
-   * renamed. The value is prefixed with a dot. See {@link SnapshotOrBookmark#targetPath}.
+   * The ZFS user property that records where a received dataset belongs in the replica. It is set
+   * on the received snapshot, and its value is a dot followed by the path. See {@link
+   * SnapshotOrBookmark#targetPath}.
    */
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
@@ -159,8 +160,9 @@ final class ZfsPool {
   }
 
   /**
-   * Returns the names that a new preserved copy must not use: the children of {@link #copies}, and
-   * the preserved snapshots.
+   * Returns the names that are unavailable for a new preserved copy (unreplicated data kept for the
+   * operator). These are the names of the child datasets of {@link #copies}, and of the snapshots
+   * that are already preserved.
    */
   List<String> usedCopyNames() throws IOException {
     Stream<String> snapshots =

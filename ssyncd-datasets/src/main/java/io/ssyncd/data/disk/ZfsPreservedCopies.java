@@ -58,9 +58,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Renames all snapshots of one generation to a preserved copy's name, such as
-   * {@code @www.lost-7}, so that ssyncd neither replicates nor prunes them. The top dataset's
-   * snapshot is renamed last.
+   * Keeps one snapshot of a dataset tree for the operator, by renaming it on every dataset to a
+   * name such as {@code @www.lost-7}. ssyncd neither replicates nor prunes snapshots with such
+   * names. The top-level dataset's snapshot is renamed last.
    */
   void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, DeletionProof failed)
       throws IOException {
@@ -85,9 +85,8 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedCopyNames());
     String copyName = null;
     for (String name :
-        // Each moved directory is recorded by an empty marker dataset. If an earlier attempt
-        // created the marker but was interrupted before it moved the directory, reuse that marker's
-        // name.
+        // ssyncd records each preserved directory by creating an empty marker dataset before moving
+        // the directory. Look for a marker whose move was interrupted, and reuse its name.
         taken) {
       if (pool.copyNames.matches(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))

@@ -29,8 +29,8 @@ final class ZfsPruning {
   private final @Nullable Duplicate duplicate;
 
   /**
-   * The names of the snapshots from which a ZFS clone was created. A clone can be, for example, a
-   * copy of unreplicated data that is preserved for the operator.
+   * The names of the snapshots that have ZFS clones, and therefore must not be destroyed. For
+   * example, ssyncd keeps unreplicated data for the operator in such clones.
    */
   private final Set<String> origins;
 
@@ -64,8 +64,8 @@ final class ZfsPruning {
     List<GenerationName> oldestFirst = new ArrayList<>(collectGenerationNames(tree));
     oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
     for (GenerationName name : oldestFirst) {
-      // Besides the obsolete generations, prune older ones that exist only on child datasets. Those
-      // are the remains of an incomplete transfer, which a later transfer has superseded.
+      // Also prune old snapshots that exist on child datasets but not on the top-level dataset. An
+      // interrupted transfer left them behind, and a later transfer has superseded them.
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
         DeletionProof proof = deletionProofFor(name);
         if (proof.isValid()) {

@@ -28,9 +28,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Updates a ZFS replica to one generation. Existing datasets are matched by GUID and updated in
- * place, new ones are received next to the replica, and the top dataset is received last. Datasets
- * are renamed only afterwards, so the previous generation stays complete until the new one is.
+ * Updates a ZFS replica and its child datasets to a snapshot pulled from another member.
+ *
+ * <p>Existing datasets are matched by GUID and updated in place. New datasets are received into a
+ * staging area. The top-level dataset is received last, and datasets are renamed only after that.
+ * The previous snapshot therefore stays usable until the new one is complete.
  */
 final class ZfsPull {
   private static final Logger log = LoggerFactory.getLogger(ZfsPull.class);
@@ -130,8 +132,8 @@ final class ZfsPull {
    * Destroys the new datasets and partial streams of generations whose transfer never completed.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Finish any interrupted renames first. Until then, the staging dataset for incoming transfers,
-    // which this method destroys, can contain child datasets of the replica.
+    // Finish interrupted renames first. A rename can temporarily move child datasets of the replica
+    // into the staging dataset, which this method is about to destroy.
     new ZfsReplicaLayout(pool).completePendingChanges(epoch);
     ZfsDeletion deletion = new ZfsDeletion(pool);
     for (ZfsDatasetInfo part : interruptedReceives(pool)) {

@@ -17,9 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs changes to a ZFS replica that take several commands. One command first records the
- * intent in the pool. Then {@link #completePendingChanges} carries the change out, either
- * immediately or after a crash.
+ * Renames, rolls back and replaces the datasets of a ZFS replica in a crash-safe way. Each change
+ * needs several {@code zfs} commands, so the first command records the planned change in the pool.
+ * {@link #completePendingChanges} then performs the change, either immediately or after a crash.
  */
 final class ZfsReplicaLayout {
   private static final Logger log = LoggerFactory.getLogger(ZfsReplicaLayout.class);
@@ -192,9 +192,9 @@ final class ZfsReplicaLayout {
   }
 
   /**
-   * Moves a child dataset that was deleted on the leader out of the replica. Snapshot pruning
-   * deletes the child later. If the child has local changes, it is kept as a preserved copy
-   * instead.
+   * Removes a child dataset from the replica, because the leader no longer has that child. The
+   * child is only renamed here, and snapshot pruning destroys it later. A child with local changes
+   * is kept for the operator instead.
    */
   private void retireRemovedChild(ZfsDatasetInfo top, long epoch) throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(top.name())) {

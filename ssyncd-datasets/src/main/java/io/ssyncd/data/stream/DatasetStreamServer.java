@@ -22,8 +22,8 @@ public final class DatasetStreamServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DatasetStreamServer.class);
 
   /**
-   * The most connections that one member can need. The limit prevents one host from using up the
-   * connections of the others.
+   * The connection limit per client host, which prevents one host from using all of the server's
+   * connections. It allows each dataset its maximum number of streams plus one request.
    */
   private static final int MAX_CONNECTIONS_PER_HOST =
       Dataset.MAX_DATASETS * (DataConfig.MAX_STREAMS + 1);

@@ -23,8 +23,8 @@ final class ConflictCopyTracker {
   private final FileSetContext context;
 
   /**
-   * The numbers of the successfully rolled-out versions with which every conflict copy in {@link
-   * #copies} has been compared.
+   * The numbers of the successfully rolled-out versions that have already been searched for the
+   * content of every current conflict copy.
    */
   private final Set<Long> compared = new HashSet<>();
 

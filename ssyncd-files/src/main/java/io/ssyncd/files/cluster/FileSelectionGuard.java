@@ -9,14 +9,15 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Blocks publishing a file set while the members' {@code exclude} and {@code only} patterns select
- * different files. Otherwise a member would delete local files that its own patterns select but
- * that the publisher left out of the version. Only the file set's thread uses this class.
+ * Blocks publishing while members disagree on which files belong to a file set. The settings {@code
+ * exclude} and {@code only} select those files. If they differed, a member would delete the local
+ * files that the publisher had left out.
  *
- * <p>The risk is greatest with the setting {@code only}, which release 1.0.0 does not know: most of
- * a directory could be deleted. With that setting, every member must have reported the same
- * patterns, even a member that is currently unreachable. The reports are stored on disk, so that a
- * restart during another member's outage does not block publishing.
+ * <p>With the setting {@code only}, most of a directory could be deleted, and ssyncd 1.0.0 does not
+ * know that setting. Even unreachable members must therefore have reported the same patterns. Their
+ * reports are stored on disk, so that they survive a restart.
+ *
+ * <p>Only the file set's thread uses this class.
  */
 final class FileSelectionGuard {
   private final FileSet set;

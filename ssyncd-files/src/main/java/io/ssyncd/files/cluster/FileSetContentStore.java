@@ -19,8 +19,9 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Predicate;
 
 /**
- * Manages the manifests and file contents on this host's disk. A blob is retained while a retained
- * version or a pinned manifest ({@link #pin}) refers to it. Thread-safe; methods block.
+ * Stores manifests (file lists) and blobs (file contents) on this host's disk. A blob is kept while
+ * a version in the history refers to it. {@link #pin} protects the blobs of further manifests.
+ * Thread-safe; methods block.
  */
 final class FileSetContentStore {
   private static final int MAX_CACHED_MANIFESTS = 16;

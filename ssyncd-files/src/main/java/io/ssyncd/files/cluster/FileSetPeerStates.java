@@ -62,10 +62,10 @@ final class FileSetPeerStates {
   }
 
   /**
-   * Publishes this member's state digest, and requests the states of members whose cached states
-   * are outdated.
+   * Sends a digest of this member's file set states to the other members. Then requests the full
+   * states from each member whose cached states are outdated.
    *
-   * @param urgent whether to query all reachable balancers regardless of their digests
+   * @param urgent whether to query every reachable load balancer, even if its digest is unchanged
    */
   void poll(boolean urgent) {
     link.publish(

@@ -217,13 +217,14 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns the version history if this member may publish now. A member must have installed the
-   * current version first, so that a new or emptied host cannot empty the others.
+   * Checks that this member may publish now, and returns the file set's version history. The member
+   * must have the current version installed, so that a new or emptied host cannot wipe the other
+   * members.
    *
-   * <p>Returns null and defers the request if a rollout is in progress for a version that this
-   * member proposed or has already installed.
+   * <p>During a rollout, the request is deferred and null is returned, provided that this member
+   * proposed or has installed the version being rolled out. Otherwise the request is rejected.
    *
-   * @param retry repeats a deferred request after that rollout
+   * @param retry repeats a deferred request after the rollout
    */
   private @Nullable FileSetVersionHistory versionsIfPublishable(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {

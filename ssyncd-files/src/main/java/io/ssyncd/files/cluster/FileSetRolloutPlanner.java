@@ -126,10 +126,9 @@ final class FileSetRolloutPlanner {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // The member whose turn it is has not installed the new version yet, for example because it
-        // was unreachable while the version was checked. That member can no longer reject the
-        // version. Skip the member if it refused the version or the timeout has expired; otherwise
-        // keep waiting.
+        // The next member to reload has not installed the new version yet, for example because it
+        // was unreachable. The version is already live, so this member can no longer veto it. Wait
+        // for the member, unless it has refused the version or the timeout has expired.
         if (state != null
                 && state
                     .prepared()

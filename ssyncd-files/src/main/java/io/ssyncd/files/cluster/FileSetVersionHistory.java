@@ -8,15 +8,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The immutable version history of one file set, and the rules by which log entries change it.
+ * The immutable version history of one file set, and the rules by which Raft log entries change it.
  *
- * <p>At most one version is being rolled out at a time. States only advance, so a log entry that is
- * committed twice takes effect once.
+ * <p>At most one version is being rolled out at a time. A version never returns to an earlier
+ * rollout state, so a duplicate log entry has no effect.
  *
  * @param all the retained versions, oldest first
- * @param keep how many successfully rolled-out (proven) versions are retained; as many other
- *     versions are retained in addition
- * @param dryRun whether the newest version must never go live
+ * @param keep the retention limit; it applies separately to successfully rolled-out versions and to
+ *     all other versions
+ * @param dryRun whether the newest version is only checked and never installed
  */
 record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun) {
   static final FileSetVersionHistory NONE =

@@ -62,18 +62,19 @@ final class FileSetVersionPreparer {
   }
 
   /**
-   * Records that no usable version is staged, because a version switch has consumed or damaged the
-   * staged files.
+   * Marks that no version is staged any more. Call this after an attempt to install the staged
+   * files, which either uses them up or may damage them.
    */
   void reset() {
     progress = FileSetStepProgress.NONE;
   }
 
   /**
-   * Fetches, stages and checks a version, unless it is already prepared.
+   * Downloads a version, writes it to a staging directory and runs the check command, unless this
+   * was already done.
    *
-   * @param saveRollbackContents stores the live version's contents that the given manifest lacks,
-   *     so that a rollback is possible
+   * @param saveRollbackContents receives the new version's manifest, and stores the installed files
+   *     that the new version would replace, so that a rollback is possible
    */
   void prepare(
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
@@ -136,8 +137,8 @@ final class FileSetVersionPreparer {
     progress =
         FileSetStepProgress.ofWorkInProgress(
             version, done, progress.version() == version ? progress.reason() : "");
-    // Limit how often the progress is published, because each report reads the disk and the leader
-    // polls only once per tick interval.
+    // Report progress at most once per polling interval of the leader, because each report reads
+    // the disk.
     if (done == 0 || System.nanoTime() - reportedNanos > context.timings().tick().toNanos()) {
       reportedNanos = System.nanoTime();
       reportState.run();

@@ -30,7 +30,10 @@ final class FileSetVersionSwitcher {
   private final RecentVersionProposals proposals;
   private final OwnVersionTracker ownVersions;
 
-  /** Held during a switch, so that no interrupt leaves the directory between two versions. */
+  /**
+   * Held while a version is being installed. {@link #interrupt} waits for this lock, so that it
+   * never aborts an installation halfway.
+   */
   private final Lock switchLock = new ReentrantLock();
 
   /**
@@ -92,10 +95,10 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
-    // Normally, a version that this member published serves as the merge base. That is impossible
-    // if the cluster has pruned that version, or if the directory has no installed version and may
-    // be on another disk. A file that the user has reverted since publishing then looks unedited,
-    // so the existing files must be saved as conflict copies.
+    // Decide whether local edits can still be detected reliably. They are detected by comparing the
+    // directory with the version that this member last published. That fails if the cluster has
+    // pruned the version, or if the directory has no installed version and may be on another disk.
+    // In both cases, the existing files must be saved as conflict copies.
     boolean inDoubt = base == 0 ? own != null : ownVersions.mayHavePrunedOwnVersion(versions, base);
     if (base == 0) {
       own = null;
@@ -161,8 +164,9 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether the directory contains this member's edits from a version whose rollout never
-   * succeeded. A version switch must save those files as conflict copies, like unpublished edits.
+   * Returns whether the directory contains local edits that were published, but never rolled out
+   * successfully. Before another version is installed, those files must be saved as conflict
+   * copies.
    */
   private boolean hasEditsFromIncompleteRollout(FileSetVersionHistory versions, long base) {
     FileSetVersion installed = versions.find(base);
@@ -171,8 +175,8 @@ final class FileSetVersionSwitcher {
         : isOwnEditWithIncompleteRollout(installed)) {
       return true;
     }
-    // If an installation was interrupted, the directory may also contain files of a later version
-    // that had this member's edits and was rolled back.
+    // An interrupted installation may have left files of a newer version in the directory. Check
+    // whether such a version contained this member's edits and was rolled back.
     return tree.liveVersion() != base
         && versions.all().stream()
             .anyMatch(

@@ -157,8 +157,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Warn that only one member has the current version only after the rollout has finished,
-    // because members install a version one at a time.
+    // Members install a version one at a time, so a single copy is normal during a rollout. Warn
+    // about a single copy only after the rollout has succeeded.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(

@@ -33,8 +33,8 @@ final class FileSetWorker implements AutoCloseable {
   private static final long SHUTDOWN_TIMEOUT_MS = 10_000;
 
   /**
-   * Recording the history of files that are being edited may use at most {@code 1 /
-   * OBSERVE_INTERVAL_FACTOR} of the worker thread's time.
+   * Limits the time spent on recording intermediate states of edited files. With the value 5, the
+   * recording takes at most about one fifth of the worker thread's time.
    */
   private static final int OBSERVE_INTERVAL_FACTOR = 5;
 
@@ -310,8 +310,8 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Records the intermediate contents of files that are being edited, because another member may
-   * publish a state that is only transient on this host.
+   * Records the current contents of files that are being edited. If another member later publishes
+   * one of these intermediate states, the merge recognises it and keeps the newer local edit.
    */
   private void recordEditHistory() {
     long began = System.nanoTime();
@@ -376,8 +376,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Determines whether the directory matches its installed version. After a restart, that version's
-   * manifest may become available only later, from the log or from other members.
+   * Updates the flag that says whether the directory matches its installed version. The comparison
+   * needs that version's manifest. After a restart, the manifest may be unavailable at first, and
+   * the comparison is then postponed.
    */
   private void compareWithLiveVersion() {
     Hash manifestHash = scannedVersion == 0 ? null : installer.manifestOf(scannedVersion);

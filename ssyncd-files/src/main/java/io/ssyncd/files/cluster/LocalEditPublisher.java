@@ -70,9 +70,9 @@ final class LocalEditPublisher {
         && !digest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Clear the digest of the last refused directory contents, because this attempt replaces the
-      // warning about that refusal. If the digest were kept, a later edit back to those contents
-      // would be neither published nor reported.
+      // Forget which directory contents were last refused, because this new attempt replaces the
+      // warning about them. Otherwise, if a user reverted to those contents, they would be skipped
+      // without any warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));

@@ -12,12 +12,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the file set versions that this member published from its own directory, until their
- * outcome is handled. The tracking survives restarts.
+ * rollout has succeeded or failed. The tracking survives restarts.
  *
- * <p>If such a version goes live, later local edits are merged relative to that version. If the
- * version is rolled back, this member reports all of the version's changes as conflicts, whatever
- * the directory contains by then, because users may have made the same changes on other members.
- * Runs on the file set's thread.
+ * <p>After a success, the version is the merge base for later local edits. After a rollback, this
+ * member reports all of the version's changes as conflicts, even if its directory no longer has
+ * them. Users may have made the same changes on other members.
+ *
+ * <p>Runs on the file set's thread.
  */
 final class OwnVersionTracker {
   /**
@@ -47,9 +48,9 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Persists a proposal to publish a new version. Call this method before proposing the version to
-   * the Raft log. Only a proposal whose files come from the live directory is stored. A proposal
-   * from another source instead removes any stored proposal with the same predecessor and manifest.
+   * Records on disk that this member is about to propose a version from its live directory. Call
+   * this before proposing the version to the Raft log. If the files come from another source,
+   * nothing is stored, and any earlier record of the same proposal is removed.
    */
   void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(stateFile.proposals());

@@ -5,6 +5,9 @@ enum ProposalSource {
   /** The files are already in this member's live directory. */
   LIVE_DIRECTORY,
 
-  /** The files come from another directory ({@code --from}) or from an older version. */
+  /**
+   * The files come from a directory that the operator named with {@code ssyncdctl files write
+   * --from}, or from an older version that is being restored.
+   */
   IMPORTED
 }

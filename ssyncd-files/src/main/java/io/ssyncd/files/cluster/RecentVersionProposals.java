@@ -11,10 +11,10 @@ import java.util.Set;
  * Remembers the file set versions that this member has recently proposed, and where their files
  * came from.
  *
- * <p>If a version came from this member's live directory, its files are already in place. They are
- * not installed again, because that would overwrite later local edits. An identical version from
- * another member or another proposal is installed normally, because the directory may have been
- * reverted meanwhile. Not thread-safe.
+ * <p>A version that was made from this member's live directory is not installed again, because that
+ * would overwrite newer local edits. This exception applies only to that exact proposal. Another
+ * version with the same content is installed normally, because a user may have reverted the
+ * directory meanwhile. Not thread-safe.
  */
 final class RecentVersionProposals {
   private final String self;

@@ -36,8 +36,8 @@ final class RollbackBlobRepair {
   }
 
   /**
-   * Repairs the stored version if its manifest is missing, because publishing needs the manifest.
-   * The check is cheap.
+   * Rebuilds the blob store's copy of the installed version if that version's manifest is missing.
+   * Publishing needs the manifest. The call is cheap if the manifest exists.
    */
   void repairIfManifestMissing(@Nullable Hash live) {
     if (live != null && System.nanoTime() - retryAtNanos >= 0 && !contents.blobs().has(live)) {

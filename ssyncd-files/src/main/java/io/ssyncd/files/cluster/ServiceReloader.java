@@ -37,7 +37,8 @@ final class ServiceReloader {
   /**
    * Creates a reloader.
    *
-   * @param publishState publishes this member's state before the reload, which may take long
+   * @param publishState sends this member's file set state to the other members; called before each
+   *     reload, because a reload may take long
    */
   ServiceReloader(
       LocalTree tree,
@@ -78,15 +79,15 @@ final class ServiceReloader {
 
   /**
    * Reloads the service that reads the file set. Local edits must not stop the service from loading
-   * a good version, so they are moved to conflict copies in two cases:
+   * a good version. They are therefore moved to conflict copies in two cases:
    *
    * <ul>
    *   <li>The edits fail the check command.
-   *   <li>The reload fails, although the version has already been rolled out successfully.
+   *   <li>The first reload attempt fails for a version that was already rolled out successfully.
    * </ul>
    *
-   * @param retry whether this reload failed before; the second case then does not apply, because
-   *     the edits may be an operator's repair
+   * @param retry whether an earlier attempt has failed. A failed retry keeps the edits, because
+   *     they may be an operator's repair
    */
   private void reloadKeepingLocalEditsIfPossible(FileSetVersion current, boolean retry)
       throws IOException, RefusedException {
@@ -97,8 +98,9 @@ final class ServiceReloader {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
       }
-      // A program may still be writing the edited files, so wait, but for much less than the
-      // leader's reload timeout.
+      // Wait before moving the local edits away, because a program may still be writing them. Wait
+      // for only a quarter of the reload timeout, after which the leader would roll the version
+      // back.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
       if ((e.isBusy() || !tree.isSettled())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {

@@ -117,7 +117,10 @@ final class VersionInstaller {
     rollbackCopy.repairIfManifestMissing(liveManifest());
   }
 
-  /** Reads the complete rollback copy of the live version and rebuilds any damaged part. */
+  /**
+   * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
+   * are rebuilt from the live directory.
+   */
   void verifyRollbackCopy() {
     rollbackCopy.verifyAndRepair(liveManifest(), hash -> true);
   }

@@ -49,7 +49,8 @@ final class AtomicFileExchange {
         return true;
       }
       if (error != Errno.EEXIST.intValue()) {
-        // The caller falls back to a plain rename, which reports the error if it persists.
+        // Only log this error. The caller falls back to a plain rename, which fails visibly if the
+        // problem persists.
         log.debug("Cannot replace {} with an atomic exchange: {}", target, Errno.valueOf(error));
         return false;
       }

@@ -16,8 +16,8 @@ final class BackgroundThrottle {
   private static final long MIN_WORK_NANOS = 200_000;
 
   /**
-   * A yield that takes longer than this shows that another thread needed the CPU and will probably
-   * need it again.
+   * If yielding the CPU takes longer than this, the CPU counts as contended: another thread was
+   * waiting for it and will probably need it again.
    */
   private static final long CONTENDED_YIELD_NANOS = 50_000;
 

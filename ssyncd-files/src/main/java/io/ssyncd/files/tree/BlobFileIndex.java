@@ -186,9 +186,10 @@ final class BlobFileIndex {
 
   /**
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
-   * #compact}. A blob file that this call newly discovers is only indexed, and is returned by the
-   * next call. Its blobs may belong to a manifest that the caller did not know when it built {@code
-   * referenced}.
+   * #compact}.
+   *
+   * <p>Files that were not indexed before this call are not returned until the next call. Their
+   * blobs may be in use, but too new to appear in {@code referenced}.
    */
   synchronized List<Path> retainOnlyAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {

@@ -27,9 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Saves local edits as conflict copies below {@code PATH/.ssyncd/aside/VERSION}. All unpublished
- * content that leaves the live directory passes through this class. A copy is reported until its
- * content is in a version or an operator dismisses it. Not thread-safe.
+ * Saves local edits that a new file set version would overwrite. These conflict copies are stored
+ * in {@code .ssyncd/aside/VERSION} in the file set's directory. No unpublished content is removed
+ * without such a copy. A copy is reported to operators until its content is published or an
+ * operator dismisses it. Not thread-safe.
  */
 final class ConflictCopies {
   /**
@@ -101,8 +102,8 @@ final class ConflictCopies {
   }
 
   /**
-   * Describes the owner and mode of a path on disk, or that it does not exist, in the format of
-   * {@link UndoneChanges#describeOwnerAndMode}.
+   * Returns a text with the file's owner and mode, or {@link UndoneChanges#DELETED} if the file
+   * does not exist. The format is that of {@link UndoneChanges#describeOwnerAndMode}.
    */
   static String describeOwnerAndMode(Path file) throws IOException {
     if (!Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -139,8 +140,8 @@ final class ConflictCopies {
   }
 
   /**
-   * Returns a path for a conflict copy that is unused or already refers to the same inode. Never
-   * follows symbolic links among earlier copies.
+   * Chooses where to store a conflict copy. The returned path is either unused or already a hard
+   * link to {@code file}. Earlier conflict copies may be symbolic links, and are never followed.
    */
   private Path chooseCopyPath(Path file, String path, long version) throws IOException {
     Path to = Files.createDirectories(copiesDirectory.resolve(Long.toString(version)));
@@ -206,9 +207,9 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undone().equals(UndoneChanges.describeOwnerAndMode(entry))) {
-        // This version contains a deletion, owner change or mode change that was reported as
-        // overwritten. Remove the report only if the file on disk also has the change, because an
-        // unpublished edit could revert it again.
+        // This report is about a lost deletion, owner change or mode change, and the version now
+        // contains that change. Remove the report only if the file on disk has the change too.
+        // Otherwise an unpublished edit could revert the change again.
         if (each.undone().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

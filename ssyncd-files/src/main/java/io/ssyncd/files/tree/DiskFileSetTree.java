@@ -263,8 +263,8 @@ public final class DiskFileSetTree implements LocalTree {
     boolean ready = next.equals(lastCheckedManifest);
     lastCheckedManifest = null;
     if (ready) {
-      // This manifest was just read from the live directory and has passed the check command, so
-      // nothing needs staging.
+      // Skip staging: this version was just made from the live directory and has already passed the
+      // check command.
       return;
     }
     TreeRules.validateEntries(next.entries());
@@ -308,8 +308,8 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean installVersion(
       long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException {
-    // Do not reuse the last scan if this installation will discard local edits. A new scan also
-    // finds the edits that inotify did not report.
+    // Reuse the last directory scan only if this installation keeps local edits. Otherwise scan
+    // again, to find the edits that inotify missed before they are discarded.
     FileSetScanResult last =
         version <= liveVersion()
                 || !cause.keepsNonConflictingEdits()

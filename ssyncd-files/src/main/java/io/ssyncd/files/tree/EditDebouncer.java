@@ -56,8 +56,8 @@ final class EditDebouncer {
   private boolean forced;
 
   /**
-   * True from the moment that waiting for file changes to stop times out, until the directory next
-   * has a quiet period without changes.
+   * Whether files have kept changing for longer than publishing may be delayed. It becomes false
+   * again after a quiet period without changes.
    */
   private boolean continuouslyChanging;
 
@@ -144,9 +144,10 @@ final class EditDebouncer {
   }
 
   /**
-   * Returns whether a service reload or {@code ssyncdctl files write} may stop waiting for a path
-   * that keeps changing. This wait does not grow with the configured quiet period ({@code settle}),
-   * because the leader rolls back a version whose reload is late.
+   * Returns whether a service reload or a manual publish ({@code ssyncdctl files write}) may stop
+   * waiting for a path that keeps changing. These operations wait for a fixed maximum time,
+   * regardless of the {@code settle} setting. A longer wait could make the leader time out the
+   * reload and roll the version back.
    */
   boolean mayReloadOrWriteWithout(String path) {
     return mayPublishWithout(path)
@@ -160,8 +161,8 @@ final class EditDebouncer {
       Set<String> published = base.byPath().keySet();
       for (TreeEntry entry : found.entries.values()) {
         String path = entry.path();
-        // A change to an already published directory does not count, because its files are tracked
-        // individually.
+        // A directory counts as changing only if it is new. In an already published directory, each
+        // file is tracked on its own.
         boolean changed =
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)

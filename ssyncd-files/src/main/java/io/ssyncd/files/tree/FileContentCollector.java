@@ -80,7 +80,10 @@ final class FileContentCollector {
     return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
   }
 
-  /** Stores those missing contents of a version that the live directory still has. */
+  /**
+   * Copies a version's files from the live directory into the blob store, if the store lacks them
+   * and the directory still has them.
+   */
   void storeMissingContents(Path root, Manifest version, FileSetScanResult live)
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));

@@ -27,9 +27,16 @@ final class FileSetCommandRunner {
   private static final int MAX_ERROR_LENGTH = 1_000;
 
   /**
-   * The shell script that runs the check command in a private mount namespace. It mounts the live
-   * directory inside the staged one, so that links to ignored files resolve, and then mounts the
-   * staged directory over the live path. All variable parts are passed as arguments.
+   * The shell script that runs the check command in a private mount namespace.
+   *
+   * <ol>
+   *   <li>It mounts the live directory inside the staging directory, so that symbolic links to
+   *       unreplicated files resolve.
+   *   <li>It mounts the staging directory over the live path, so that the command sees the new
+   *       version.
+   * </ol>
+   *
+   * <p>Paths and the command are passed as arguments.
    */
   private static final String BIND_MOUNT_SCRIPT =
       "[ ! -d \"$1/.ssyncd\" ] || mount --bind \"$2\" \"$1/.ssyncd\" || exit 125; "

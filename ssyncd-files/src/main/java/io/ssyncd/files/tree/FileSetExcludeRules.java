@@ -5,16 +5,21 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Decides which paths of a file set are ignored: those excluded by the configuration, and the
- * temporary files of editors and dpkg. The randomly named temporary files of sed and rsync cannot
- * be distinguished from user files such as {@code .env.local1}. They stay open until they are
- * renamed, so publishing waits for them like for any open file.
+ * Decides which paths of a file set are not replicated:
  *
- * <p>A pattern with a slash is a path relative to the file set's directory; any other pattern
+ * <ul>
+ *   <li>paths that match an {@code exclude} pattern
+ *   <li>top-level names that match no {@code only} pattern, if that setting is used
+ *   <li>temporary files of editors and dpkg
+ * </ul>
+ *
+ * <p>A pattern with a slash is a path relative to the file set's directory. Any other pattern
  * matches a name at any depth. {@code *} and {@code ?} never match a slash. Excluding a directory
  * excludes its contents.
  *
- * <p>If the file set has {@code only} patterns, every other top-level name is ignored.
+ * <p>Temporary files of sed and rsync are not excluded, because their random names resemble user
+ * files such as {@code .env.local1}. They stay open until they are renamed, and publishing waits
+ * for open files.
  */
 final class FileSetExcludeRules {
   private static final String VIM_PROBE_NAME = "4913";
@@ -23,8 +28,9 @@ final class FileSetExcludeRules {
       Pattern.compile(
           String.join(
               "|",
-              "\\..*\\.sw[a-z]", // .NAME.swp and similar names are swap files of vim and nano.
-              // vim creates a file named 4913 to test whether the directory is writable.
+              // .NAME.swp and similar names are swap files of vim and nano. vim creates a file
+              // named 4913 to test whether the directory is writable.
+              "\\..*\\.sw[a-z]",
               VIM_PROBE_NAME,
               ".+~", // NAME~ is a backup file of vim, emacs or nano.
               "#.*#", // #NAME# is an auto-save file of emacs.
@@ -101,8 +107,8 @@ final class FileSetExcludeRules {
   }
 
   /**
-   * Returns the entries of a version that the setting {@code only} selects. A version has other
-   * entries if it predates the setting, or if its author lacked the setting.
+   * Returns a version's manifest without the paths that this member's {@code only} patterns do not
+   * match. A version has such paths if it was published without that setting.
    */
   Manifest selectedEntries(Manifest version) {
     return only.isEmpty()

@@ -41,8 +41,8 @@ final class FileSetScanResult {
   final Map<String, Cause> withheld = new TreeMap<>();
 
   /**
-   * The escaped paths of files and directories whose names cannot be replicated. They are in no
-   * other collection, so a version switch does not touch them.
+   * The files and directories whose names cannot be replicated, by escaped path. They appear
+   * nowhere else in this scan result, so installing a version leaves them untouched.
    */
   final Map<String, Cause> misnamed = new TreeMap<>();
 

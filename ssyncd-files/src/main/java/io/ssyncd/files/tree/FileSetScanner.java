@@ -103,7 +103,10 @@ final class FileSetScanner {
     }
   }
 
-  /** Returns the entries of a version that the file set's {@code only} setting selects. */
+  /**
+   * Returns a version's manifest without the paths that the file set's {@code only} patterns do not
+   * match.
+   */
   Manifest selectedEntries(Manifest version) {
     return excludes.selectedEntries(version);
   }

@@ -10,11 +10,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages the two version marker files of a file set: {@code live} for the installed version, and
- * {@code journal} for the version being installed. They are stored inside the directory, so a
- * replaced disk, or one emptied while the daemon was stopped, has no version. While the daemon
- * runs, the in-memory marker overrides the file: {@code rsync --delete} may remove the file, and
- * replacing the directory may bring an old one, but both count as edits. Not thread-safe.
+ * Manages the two marker files in a file set's directory: {@code live} names the installed version,
+ * and {@code journal} names the version being installed. A disk that was replaced, or emptied while
+ * the daemon was stopped, has no markers and therefore no version.
+ *
+ * <p>A running daemon trusts its in-memory copy of the marker instead of the file. If a user
+ * deletes or replaces the file, for example with {@code rsync --delete}, the installed version
+ * stays the same and the changed files count as local edits. Not thread-safe.
  */
 final class FileSetVersionMarkers {
   private final Path root;

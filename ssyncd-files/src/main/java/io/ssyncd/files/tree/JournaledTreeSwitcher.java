@@ -209,9 +209,9 @@ final class JournaledTreeSwitcher {
       SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // Local edits are normally found by comparing with the installed version. The member that
-    // published the file set's first version has none installed yet, so it compares with the
-    // incoming version, which was made from its own directory.
+    // Choose the version with which the directory is compared to find local edits. This is normally
+    // the installed version. The publisher of the very first version has none installed, so it uses
+    // the incoming version, which was made from its own directory.
     boolean authored = installedVersion == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -236,8 +236,8 @@ final class JournaledTreeSwitcher {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
-      // Do not report the incoming version's deletion of a path as overwritten if this member also
-      // deleted the path and then created it again. The new local file supersedes the deletion.
+      // If this member also deleted a path and then created it again, the new local file supersedes
+      // the incoming version's deletion. Do not report that as a conflict.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());
@@ -246,8 +246,9 @@ final class JournaledTreeSwitcher {
   }
 
   /**
-   * Saves the changes of a rolled-back version as conflict copies, taken from the blob store.
-   * Changes that the directory still has, or that are already saved, are skipped.
+   * Saves the files that a rolled-back version had changed as conflict copies. The contents are
+   * read from the blob store. A change is skipped if the live directory still has it, or if it is
+   * already saved.
    */
   void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
     FileSetVersionMarker installed = markers.liveMarker();
@@ -292,8 +293,9 @@ final class JournaledTreeSwitcher {
   }
 
   /**
-   * Marks a version that was published from the live directory as installed. Modification times are
-   * truncated to milliseconds, to match those on the other members.
+   * Records a version as installed without copying files, because it was published from the live
+   * directory. Also truncates the files' modification times to milliseconds, as on the other
+   * members.
    */
   void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult found)
       throws IOException {

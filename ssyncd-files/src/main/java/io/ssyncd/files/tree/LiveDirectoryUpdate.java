@@ -234,8 +234,8 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!subtreeMatchedTargetAtScan(
-          // Create the missing directory, unless it was already correct at the scan. In that case a
-          // user has deleted it since, and the deletion stays as a local edit.
+          // Create the missing directory, unless the last scan found it up to date. In that case a
+          // user deleted it after the scan, and the deletion is kept as a local edit.
           entry)) {
         installNewDirectory(entry);
       }
@@ -285,8 +285,8 @@ final class LiveDirectoryUpdate {
     TreeEntry sent = incoming.get(path);
     if (seen != null && entry.equalsIgnoringTime(found)) {
       if (entry.equalsIgnoringTime(sent)) {
-        // The file was already correct at the scan. Do not rewrite it, because any edit made since
-        // then is newer than the version.
+        // The last scan found this file up to date, so set only its modification time. Rewriting it
+        // could destroy a newer edit made after the scan.
         tree.setModifiedTime(entry, seen);
       }
       return;
@@ -298,9 +298,9 @@ final class LiveDirectoryUpdate {
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now in two cases. Either it was never staged, for example because
-    // the live file was edited after staging. Or the merge kept a local owner or mode, which the
-    // staged file lacks.
+    // Create the replacement file now if the staging directory has no usable one. The file was not
+    // staged if the live file was still up to date at that time. A staged file is unusable if the
+    // merge kept a local owner or mode.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntry(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
@@ -356,9 +356,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns the reason to record when a local file is saved as a conflict copy. This is normally
-   * the reason for the version change. During a rollback, however, a file whose content is not from
-   * the rolled-back version is recorded as an ordinary conflict.
+   * Returns the reason to show for a conflict copy, which is normally the reason for installing the
+   * version. During a rollback, a file that differs from the rolled-back version is a separate
+   * local edit, so its reason is an ordinary conflict.
    */
   private Cause conflictCauseFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

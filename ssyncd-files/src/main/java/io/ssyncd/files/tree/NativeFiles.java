@@ -146,8 +146,8 @@ final class NativeFiles {
    * Opens {@code root} or a directory below it, without following symbolic links in {@code path}.
    */
   static Directory openDirectory(Path root, String path) throws IOException {
-    // O_NONBLOCK prevents the open from blocking if the directory was replaced by a named pipe.
-    // Using the descriptor then fails.
+    // Use O_NONBLOCK so that open() does not hang if someone has replaced the directory with a
+    // named pipe. Later operations on such a descriptor fail instead.
     int flags = OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue();
     Directory at = openAt(AT_FDCWD, root.toString(), flags);
     for (String name : path.isEmpty() ? new String[0] : path.split("/", -1)) {

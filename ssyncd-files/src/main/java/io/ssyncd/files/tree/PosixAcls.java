@@ -37,8 +37,9 @@ final class PosixAcls {
   }
 
   /**
-   * Gives {@code to} the ACL of {@code from}. Named users and groups keep their access. The owning
-   * group and others get only what both the ACL and {@code mode} allow.
+   * Copies the ACL of the file {@code from} to the file {@code to}. Entries for named users and
+   * groups are unchanged. The entries for the owning group and for others are reduced to the
+   * permissions in {@code mode}.
    */
   static void copyLimitedByMode(Path from, Path to, int mode) throws IOException {
     ByteBuffer acl =

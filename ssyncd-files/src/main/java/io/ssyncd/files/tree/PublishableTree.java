@@ -83,8 +83,8 @@ final class PublishableTree {
   }
 
   /**
-   * Adds an entry from the installed version, together with any parent directories that were
-   * deleted or replaced locally.
+   * Copies an entry of the installed version ({@code before}) into the map {@code all}. Also copies
+   * its parent directories if they were deleted or replaced locally.
    */
   private static void putWithParents(
       TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
@@ -126,8 +126,8 @@ final class PublishableTree {
   }
 
   /**
-   * Returns the unpublished paths to report. Omits changing files that currently match their
-   * published state.
+   * Returns the paths to report to operators as left out of publishing. A file that keeps changing
+   * is not listed while it equals its published state.
    */
   List<WithheldPath> withheldPaths() {
     return List.copyOf(withheld);

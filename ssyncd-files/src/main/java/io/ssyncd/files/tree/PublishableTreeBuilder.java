@@ -112,9 +112,10 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Returns the directory's current state without waiting for the quiet period.
+   * Builds the tree to publish from a scan at once, without waiting for file changes to stop.
    *
-   * @throws RefusedException if a file is open for writing and has not yet exceeded its time limit
+   * @throws RefusedException if a file is open for writing and the maximum wait for it has not
+   *     expired
    */
   PublishableTree buildWithoutQuietPeriod(FileSetScanResult found, FileSetVersionMarker base)
       throws RefusedException {
@@ -146,9 +147,10 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Copies all scanned files into the blob store, including those that cannot be published. Returns
-   * a manifest of the files that the service would read at a reload. If an unpublishable file has
-   * changed since the scan, the manifest has its published state instead.
+   * Copies all scanned files into the blob store, including those that cannot be published.
+   *
+   * @return a manifest of the files that the service would read at a reload. An unpublishable file
+   *     that changed after the scan is listed with its last published state
    */
   Manifest storeContentsIncludingWithheld(
       PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
@@ -185,8 +187,8 @@ final class PublishableTreeBuilder {
   }
 
   /**
-   * Returns the paths that the last scan left unpublished, except open files that still delay
-   * publishing.
+   * Returns the paths that the last scan left out of publishing. An open file is not listed while
+   * publishing is still waiting for it to be closed.
    */
   List<WithheldPath> withheldPaths() {
     return withheld;

@@ -13,9 +13,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Inspects the file that a version switch has just moved to {@link SecureDirectoryTree#OUTGOING}
- * before deleting it, because a user may have written to the file after the switch last checked it.
- * A symbolic link records the file's original path, so that crash recovery can inspect it too.
+ * Prevents the loss of a write that happens just before a new version replaces a file. The replaced
+ * file is first moved to a temporary name ({@link SecureDirectoryTree#OUTGOING}). This class checks
+ * it there for late writes, and saves a conflict copy if needed before deleting it. A symbolic link
+ * records the file's original path for crash recovery.
  */
 final class ReplacedFileGuard {
   private final Path file;
@@ -89,8 +90,9 @@ final class ReplacedFileGuard {
   }
 
   /**
-   * Deletes the replaced file that an interrupted switch left behind. Saves a conflict copy first
-   * unless one of the versions has the same content.
+   * Deletes the old file that a crash during the installation of a version left at its temporary
+   * name. Saves the file as a conflict copy first, unless one of {@code versions} has the same
+   * content.
    */
   void cleanUpAfterCrash(List<Map<String, TreeEntry>> versions) throws IOException {
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {

@@ -26,8 +26,8 @@ import java.util.Set;
  */
 final class SecureDirectoryTree implements Closeable {
   /**
-   * The name, in {@code .ssyncd}, of the file that was just replaced or removed in the live
-   * directory.
+   * The temporary name that a replaced or removed live file gets in the metadata directory ({@code
+   * .ssyncd}) until it is deleted.
    */
   static final String OUTGOING = "outgoing";
 
@@ -101,16 +101,16 @@ final class SecureDirectoryTree implements Closeable {
   }
 
   /**
-   * Renames a file or symbolic link from {@code metadataTree} into this tree. If the file system
-   * can exchange files atomically, the replaced file ends up at {@link #OUTGOING} in {@code
-   * metadataTree}.
+   * Replaces the file or symbolic link at {@code path} with {@code source} from the metadata
+   * directory. If the file system supports an atomic exchange, the old file is kept in the metadata
+   * directory under the name {@link #OUTGOING}.
    */
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
     inheritLiveAcl(root.resolve(path), metadataTree.root.resolve(source));
-    // Move the staged file to the name OUTGOING before exchanging it with the live file. A direct
-    // exchange would leave the old live file in the staging directory, where crash recovery would
-    // mistake it for the new version's file.
+    // Move the new file out of the staging directory, to a temporary name, before exchanging it
+    // with the live file. Otherwise the old file would end up in the staging directory, and crash
+    // recovery would mistake it for the new one.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);

@@ -41,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class StagedTree {
   /**
-   * The name in {@code .ssyncd} under which a single entry is created before it is renamed into
-   * place.
+   * The temporary name for a file, symbolic link or directory that is created individually. It is
+   * created in the metadata directory ({@code .ssyncd}) and then renamed into place.
    */
   static final String SINGLE_ENTRY_NAME = "made";
 
@@ -78,8 +78,8 @@ final class StagedTree {
       throws IOException, RefusedException {
     createEmptyTempRoot(live);
     boolean stageAllFiles = commandRunner.hasCheckCommand();
-    // Files that equal those in the live directory are staged only for the check command, and are
-    // deleted after it has run.
+    // Collects the paths of the files that are unchanged from the live directory. Only the check
+    // command needs their staged copies, so they are deleted after it has run.
     Set<String> same = new HashSet<>();
     int written = 0;
     for (TreeEntry entry : next.entries()) {
@@ -240,8 +240,9 @@ final class StagedTree {
   }
 
   /**
-   * Makes the live directory's ignored files visible to the check command. Each becomes a symbolic
-   * link into {@code .ssyncd}, where the live directory is mounted during the check.
+   * Lets the check command see the live directory's excluded files, by creating a symbolic link for
+   * each in the staging directory. The links point into the {@code .ssyncd} subdirectory, on which
+   * the live directory is mounted during the check.
    */
   private void linkIgnoredFiles(Set<String> ignored) throws IOException {
     if (ignored.isEmpty()) {
@@ -264,9 +265,9 @@ final class StagedTree {
   }
 
   private static void delete(Path staged) throws IOException {
-    // The live directory is mounted on this subdirectory while the check command runs. Delete the
-    // subdirectory first: if the mount still existed, this call would fail before the recursive
-    // deletion could reach any live file.
+    // During the check command, the live directory is bind-mounted on this subdirectory. Delete the
+    // subdirectory on its own first. If it is still mounted, this call fails, so the recursive
+    // deletion below never reaches live files.
     Files.deleteIfExists(staged.resolve(TreeRules.METADATA_DIRECTORY));
     deleteAll(staged);
   }

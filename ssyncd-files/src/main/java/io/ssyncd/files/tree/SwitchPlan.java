@@ -11,13 +11,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * Specifies how local edits are treated when the live directory is changed to another file set
- * version. The plan is stored on disk, so that crash recovery makes the same decisions. It has its
- * own file next to the journal of the change, because the journal must keep the format of ssyncd
- * 1.0.0.
+ * Specifies how local edits are treated while a file set version is installed. The plan is stored
+ * on disk, so that crash recovery makes the same decisions. It is kept apart from the journal file,
+ * whose format must stay compatible with ssyncd 1.0.0.
  *
- * @param preserveBase whether files that match the previously installed version also count as this
- *     member's local edits
+ * @param preserveBase whether files that equal the previously installed version must also be
+ *     treated as local edits
  */
 record SwitchPlan(long version, Cause cause, boolean preserveBase) {
   /**
@@ -43,8 +42,8 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
   }
 
   /**
-   * Writes the plan. Call this before writing the journal, whose sync also makes this file's
-   * directory entry durable.
+   * Writes the plan to a file. Call this before writing the journal file in the same directory.
+   * Writing the journal syncs the directory, which makes the plan file durable too.
    */
   void write(Path file) throws IOException {
     try (FileChannel to = OwnFiles.create(file)) {

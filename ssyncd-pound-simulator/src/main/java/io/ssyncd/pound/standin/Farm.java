@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record Farm(String name, List<Listener> listeners, List<Service> globals) {
   /**
-   * Farm name length at which Pound 2.8a.15 overflows its send buffer. Pound reserves 55 bytes for
-   * the farm name and the 29 fixed bytes of a frame.
+   * The shortest farm name, in bytes, that overflows the send buffer of Pound 2.8a.15. Pound
+   * reserves 55 bytes, of which a frame's fixed fields take 29, leaving 26 for the name.
    */
   public static final int FATAL_NAME_BYTES = 27;
 

@@ -23,7 +23,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 final class ReceiveBuffer {
-  /** Size of Pound's receive buffer. A frame's length field cannot exceed 32,767 bytes. */
+  /**
+   * The size in bytes of Pound's receive buffer. It is far larger than the maximum length that a
+   * frame can declare (32,767 bytes).
+   */
   static final int CAPACITY = 65_555 * 100;
 
   private static final int INITIAL_CAPACITY = 1 << 16;
@@ -190,9 +193,9 @@ final class ReceiveBuffer {
   }
 
   /**
-   * Returns the key plus the garbage that Pound reads when the key has no terminating NUL. The
-   * garbage is the malloc size field of the next heap block (which holds the backend address), with
-   * its flag bits (in use, non-main arena), up to the first zero byte.
+   * Simulates Pound reading past the end of a session key that has no terminating NUL. The bytes
+   * after the key are malloc's header of the next heap block, which holds the backend address. This
+   * method appends that header (the block size and its flag bits), up to its first zero byte.
    */
   private static byte[] appendHeapGarbage(byte[] key, int contentSize) {
     int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;

@@ -50,7 +50,10 @@ final class SessionHash {
   private @Nullable Entry[] buckets = new @Nullable Entry[MIN_BUCKETS];
   private int inUse = MIN_BUCKETS / 2;
 
-  /** Number of buckets at the start of the current linear hashing round. Always a power of two. */
+  /**
+   * The number of buckets before the current round of splits. Linear hashing splits each bucket
+   * once per round, which doubles this number. Always a power of two.
+   */
   private int level = MIN_BUCKETS / 2;
 
   /** Index of the next bucket to split. Lower buckets have already been split in this round. */
@@ -145,8 +148,8 @@ final class SessionHash {
   }
 
   /**
-   * Visits every entry like {@link #forEach}, but almost never shrinks the hash table meanwhile, so
-   * that the action can remove many entries.
+   * Visits every entry like {@link #forEach}, but suspends the merging of buckets unless the table
+   * is almost empty. The action can therefore remove many entries safely.
    */
   void forEachWithoutShrinking(Consumer<Entry> action) {
     mergeLoad = 0;
@@ -187,7 +190,8 @@ final class SessionHash {
         }
         stayLast = e;
       } else {
-        // Moved entries end up in reverse order, as in OpenSSL's LHASH.
+        // Prepend the entry to the new bucket's list. This reverses the order of the moved entries,
+        // as in the OpenSSL hash table that Pound uses.
         e.next = moved;
         moved = e;
       }

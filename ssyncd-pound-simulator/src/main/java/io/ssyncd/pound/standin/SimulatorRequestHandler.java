@@ -28,9 +28,9 @@ final class SimulatorRequestHandler {
   }
 
   /**
-   * Sends every session to the client. Pound iterates over its tables without a lock, so live
-   * events interleave with the dump and a deleted session may reappear as an ADD. Iterating over a
-   * copy has the same effect.
+   * Sends every session to the client as an ADD event. As in Pound, the tables are not locked while
+   * sending. Other events can therefore arrive in between, and a session's ADD may follow its
+   * DELETE.
    */
   private void sendDump() {
     dumps.increment();

@@ -33,8 +33,8 @@ final class SyncServer implements Closeable {
   private static final int READ_BYTES = 1 << 20;
 
   /**
-   * The free buffer space that is required before each read. The space exceeds what one read can
-   * return, so a frame that was sent in one write is never split.
+   * The free buffer space that is required before each socket read. It exceeds the most that one
+   * read can return, so a frame that the client sent in one write is always read in one piece.
    */
   private static final int MIN_FREE_READ_BYTES = READ_BYTES / 2;
 

@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. A send blocks while the client is not reading.
  */
 final class SyncStream implements SimulatorEventSender {
-  /** A frame has 29 fixed bytes, plus the farm name, key and content of at most 255 bytes each. */
+  /**
+   * The maximum frame size: 29 fixed bytes, plus up to 255 bytes each for the farm name, the
+   * session key and the backend address.
+   */
   private static final int MAX_FRAME_BYTES = 29 + 3 * 255;
 
   private static final int MAX_PAUSE_NANOS = 1_000_000;
@@ -77,8 +80,9 @@ final class SyncStream implements SimulatorEventSender {
   }
 
   /**
-   * Returns the number of connections accepted since any connection last closed. This number may
-   * differ from the number of open connections.
+   * Returns the simulated value of Pound's connection counter. Each accepted connection increments
+   * it, and any closed connection resets it to zero. It may therefore differ from the number of
+   * open connections.
    */
   int connectionCount() {
     return connections.get();
@@ -131,8 +135,8 @@ final class SyncStream implements SimulatorEventSender {
   }
 
   /**
-   * Writes a length byte and the value. Like Pound, it omits both for an empty value; keys and
-   * contents are never empty.
+   * Writes a length byte followed by the value. As in Pound, an empty value writes nothing at all.
+   * Session keys and backend addresses are never empty.
    */
   private void putLengthPrefixed(byte[] value) {
     if (value.length > 0) {

@@ -194,7 +194,8 @@ public final class AtomixLog implements ReplicatedLog {
     }
     return member.raftServer.takeSnapshot(
         () -> {
-          // A snapshot is finalised only after a later entry is applied, so commit a no-op entry.
+          // Atomix completes a snapshot only after it has applied a later log entry. A read barrier
+          // commits a no-op entry, which serves that purpose.
           var unused = barrier();
         });
   }

@@ -20,12 +20,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads Atomix's log in small slices on the Raft thread. On another thread, a memory-mapped segment
- * could be unmapped during the read, which crashes the process.
+ * Reads committed entries from Atomix's log, a few at a time. All reads run on the Raft thread. A
+ * read on another thread could crash the process, because a memory-mapped segment may be unmapped
+ * meanwhile.
  *
- * <p>After each slice, the cursor peeks at the next entry, which moves Atomix's reader into that
- * entry's segment. {@link ReaderSafeCompaction} relies on this to reposition the reader safely
- * during log compaction.
+ * <p>After each read, the cursor peeks at the next entry, so that Atomix's reader is in that
+ * entry's segment. {@link ReaderSafeCompaction} needs this to reposition the reader safely during
+ * log compaction.
  */
 final class AtomixLogCursor implements LogCursor {
   /**

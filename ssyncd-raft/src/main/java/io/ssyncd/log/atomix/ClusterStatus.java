@@ -21,7 +21,7 @@ import java.util.Map;
  */
 final class ClusterStatus {
   /**
-   * The number of election timeouts for which a member's last response counts towards the quorum.
+   * A member counts towards the quorum only if it has responded within this many election timeouts.
    */
   private static final int QUORUM_TIMEOUTS = 2;
 

@@ -153,8 +153,8 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.ledgers().votes(),
             dependencies.guards());
-    // Despite its name, OwnFiles.close removes the group and other permissions from the log
-    // directory. This is needed because Atomix creates world-readable files.
+    // Make the log directory private to its owner, because Atomix creates world-readable files.
+    // OwnFiles.close only changes permissions; it closes no file.
     OwnFiles.close(config.directory());
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
@@ -272,7 +272,8 @@ final class EmbeddedRaftServer {
   }
 
   /**
-   * Runs a task that reads the log on the Raft thread, where no segment can be closed concurrently.
+   * Runs a task that reads the Raft log. The task runs on the Raft thread, so that no log segment
+   * can be closed during the read.
    *
    * @return the task's result; fails with {@link LogUnavailableException} if the log is closed
    */

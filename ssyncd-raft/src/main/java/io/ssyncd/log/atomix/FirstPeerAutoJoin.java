@@ -21,12 +21,18 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Handles join requests in pair mode, in which two hosts form a cluster without a configured member
- * list. The first host that asks to join a single-member cluster is added automatically. That is
- * recorded on disk, so only an operator can add later hosts, even if the first one is removed. A
- * host whose address already belongs to a member receives the data that it needs to rejoin.
+ * list. Thread-safe.
  *
- * <p>If this member listens on a wildcard address, its entry in the member list changes to the
- * local address at which the request arrived. Thread-safe.
+ * <ul>
+ *   <li>The first host that asks to join a single-member cluster is added automatically.
+ *   <li>This happens only once, and is recorded on disk. Later hosts must be added by an operator,
+ *       even if the first host was removed.
+ *   <li>A host whose address is already in the member list receives the data that it needs to
+ *       rejoin.
+ * </ul>
+ *
+ * <p>If this member listens on a wildcard address, the member list is updated to hold the local
+ * address at which the join request arrived.
  */
 final class FirstPeerAutoJoin implements JoinService {
   private static final Logger log = LoggerFactory.getLogger(FirstPeerAutoJoin.class);
@@ -56,7 +62,10 @@ final class FirstPeerAutoJoin implements JoinService {
     this.firstPeerFile = firstPeerFile(config);
   }
 
-  /** Returns the file that stores the name of the automatically added host. */
+  /**
+   * Returns the file that stores the name of the first host that asked to join this cluster and was
+   * added without an operator.
+   */
   static ChecksummedFile firstPeerFile(LogConfig config) {
     return new ChecksummedFile(config.directory(), "first-comer", 255);
   }

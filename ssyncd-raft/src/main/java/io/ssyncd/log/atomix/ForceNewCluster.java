@@ -57,8 +57,9 @@ final class ForceNewCluster {
       }
       Serializer serializer = Serializer.using(RaftTypes.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
-      // Give the new member list an index at least as high as that of every existing membership
-      // change, so that replaying the log cannot override the list.
+      // Log replay ignores membership changes at or below the member list's index. Choose an index
+      // that covers all existing changes, so that none of them can overwrite the new single-member
+      // list.
       long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(config.member(), config.self());

@@ -23,8 +23,8 @@ final class LeadershipTransfer {
   private static final Logger log = LoggerFactory.getLogger(LeadershipTransfer.class);
 
   /**
-   * The default ranking of candidates for a leadership transfer. The greatest element is chosen, so
-   * the reverse order prefers the alphabetically first name.
+   * The default ranking of successors for a leadership transfer, which prefers the alphabetically
+   * first member name. The comparator is reversed because the caller picks the maximum.
    */
   static final Comparator<LogMember> BY_NAME =
       Comparator.comparing(LogMember::name, Comparator.reverseOrder());

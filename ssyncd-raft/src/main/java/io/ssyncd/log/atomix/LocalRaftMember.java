@@ -297,10 +297,12 @@ final class LocalRaftMember {
   }
 
   /**
-   * Returns whether this member had contact with the given leader within about one election
-   * timeout. If this member is that leader, returns whether it had such contact with a quorum.
-   * While the contact is that recent, followers reject pre-votes, so an election timeout cannot
-   * cause an election.
+   * Returns whether the given leader was in contact with this member within about one election
+   * timeout. If this member is itself that leader, returns whether a quorum responded within that
+   * time.
+   *
+   * <p>Followers reject pre-votes during that time, so a leader change despite recent contact was
+   * not caused by an election timeout.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());

@@ -28,22 +28,24 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An Atomix Raft context that stores votes in a {@link VoteLedger}, snapshots in {@link
- * SyncedSnapshotStore}, and the membership in a {@link ConfigurationStore}.
+ * An Atomix Raft context that replaces Atomix's storage with ssyncd's own: {@link VoteLedger} for
+ * votes, {@link SyncedSnapshotStore} for snapshots, and {@link ConfigurationStore} for the
+ * membership.
  *
- * <p>{@link SnapshotTaker} replaces Atomix's own snapshots. Atomix would take one every 10 s when a
- * segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it is
- * incomplete. Atomix postpones snapshots under high load unless the disk is almost full, so this
- * context always reports high load.
+ * <p>Snapshots are taken by {@link SnapshotTaker} and not by Atomix. Atomix would take one every 10
+ * s when a segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it
+ * is incomplete. To prevent that, this context always reports high load, under which Atomix
+ * postpones snapshots unless the disk is almost full.
  *
- * <p>Atomix reads the previous vote here before it grants another. It stores each vote here before
- * it responds or requests votes for itself (Raft paper, Figure 2). Pre-votes are not stored.
+ * <p>Atomix asks this context for the previous vote before it grants another vote. Each vote is
+ * stored before this member responds to the candidate or requests votes for itself (Raft paper,
+ * Figure 2). Pre-votes are not stored.
  */
 public final class ServerContext extends RaftContext {
   /**
-   * A load monitor that always reports high load. Atomix postpones its own snapshots under high
-   * load, so this disables them. The thread context that the monitor's constructor requires is not
-   * needed later, and is closed immediately.
+   * A load monitor that always reports high load. This disables Atomix's automatic snapshots,
+   * because Atomix postpones them under high load. The monitor needs a thread only during
+   * construction, so that thread is closed immediately.
    */
   private final LoadMonitor highLoadMonitor;
 
@@ -111,8 +113,8 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public RaftLogWriter getLogWriter() {
-    // The superclass constructor calls this method before the writer field is set, and then gets
-    // Atomix's default log writer.
+    // The writer field is still null when the superclass constructor calls this method. Return
+    // Atomix's default log writer in that case.
     return writer == null ? super.getLogWriter() : writer;
   }
 

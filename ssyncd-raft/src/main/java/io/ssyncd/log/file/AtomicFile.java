@@ -78,9 +78,11 @@ public final class AtomicFile {
   }
 
   /**
-   * Replaces or creates {@code file} through a temporary file that must not exist yet, so that no
-   * leftover file or link decides the mode or the destination. Nothing is synced. Unlike {@code
-   * replace}, this also succeeds on an interrupted thread.
+   * Atomically replaces or creates {@code file} with the given permissions, without an fsync.
+   *
+   * <p>The temporary file must not exist yet, because a leftover file would keep its own
+   * permissions, and a symbolic link would redirect the write. Unlike {@code replace}, this method
+   * also works on an interrupted thread.
    *
    * @param permissions such as {@code rw-r--r--}; the umask applies
    */

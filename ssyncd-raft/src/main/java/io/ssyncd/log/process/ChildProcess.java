@@ -20,8 +20,8 @@ public final class ChildProcess implements AutoCloseable {
   private final @Nullable ProcessTracker tracker;
 
   /**
-   * Implements the kill timeout. Completes normally when {@link #leaveRunning} is called, and
-   * exceptionally if the timeout expires first.
+   * The timer for {@link #killAfter}. If the timeout expires, this future fails and the program is
+   * killed. {@link #leaveRunning} cancels the timer by completing the future normally.
    */
   private final CompletableFuture<Boolean> watchdog = new CompletableFuture<>();
 
@@ -43,8 +43,8 @@ public final class ChildProcess implements AutoCloseable {
   }
 
   /**
-   * Kills the program after the timeout, unless it is released or closed first. This unblocks a
-   * caller that is reading or writing one of the program's pipes.
+   * Kills the program after the timeout, unless {@link #leaveRunning} or {@link #close} is called
+   * first. The kill also unblocks a caller that is reading or writing one of the program's pipes.
    */
   public void killAfter(Duration timeout) {
     var unused =

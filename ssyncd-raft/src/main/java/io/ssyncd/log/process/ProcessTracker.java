@@ -89,9 +89,9 @@ public final class ProcessTracker {
   }
 
   /**
-   * Returns whether a process whose environment appeared empty is in execve(2), or has just left
-   * that call. Such a process has an executable, but no memory for its environment yet. Kernel
-   * threads and zombies have no executable.
+   * Returns whether a process's /proc/PID/environ was empty only because the process was in
+   * execve(2) at that moment. During that call, a process has an executable but no environment yet.
+   * Kernel threads and zombies also have an empty environment, but have no executable.
    */
   private static boolean isInExecve(Path process) {
     return Files.exists(process.resolve("exe"))

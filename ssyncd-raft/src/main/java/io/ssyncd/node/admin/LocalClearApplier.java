@@ -32,12 +32,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes cleared or purged records from this host's kernel tables, so that no leader ingests them
- * again. Every member does this when it applies the log entry, after any queued writes.
+ * Deletes records from this host's kernel tables when an operator's {@code clear} or {@code purge}
+ * command is applied from the Raft log. Otherwise this host could replicate the deleted records
+ * again as the leader. The deletion runs after any queued writes.
  *
- * <p>Entries replayed at startup are ignored, because they would delete newer records. A read
- * barrier at startup determines the last replayed index, so a member that was down during a clear
- * keeps its rows. Thread-safe.
+ * <p>Commands that are replayed from the log at startup are ignored, because they would delete
+ * newer records. A member that was down during a command therefore keeps those records in its
+ * kernel. A read barrier at startup determines where the replay ends.
+ *
+ * <p>Thread-safe.
  */
 public final class LocalClearApplier implements TableListener {
   private static final Duration RETRY = Duration.ofMillis(250);

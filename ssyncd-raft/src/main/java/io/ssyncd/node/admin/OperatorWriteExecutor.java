@@ -52,9 +52,11 @@ public final class OperatorWriteExecutor {
   private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
 
   /**
-   * @param leaderTerms supplies this member's leader term, or null while it is not the leader
-   * @param onLastKnownWritten called after a {@code --last-known} write that covered everything a
-   *     promotion writes and succeeded for at least one sink
+   * @param leaderTerms supplies this member's leader term, or null while this member is not the
+   *     leader
+   * @param onLastKnownWritten called after {@code ssyncdctl write --last-known} has written the
+   *     local replica to at least one proxy or kernel table. Called only if the command selected
+   *     all records that a new leader would restore.
    */
   public OperatorWriteExecutor(
       NodeConfig config,
@@ -149,8 +151,8 @@ public final class OperatorWriteExecutor {
   }
 
   /**
-   * Returns whether the request covers everything that a promotion writes. A partial write cannot
-   * show that the host is ready to serve.
+   * Returns whether the operator's request selects all records that a new leader would restore.
+   * Only such a request can make this host ready to serve clients.
    */
   private boolean coversFullPromotion(WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();

@@ -51,8 +51,8 @@ public final class PurgeCoordinator {
   private static final int PADDING_BYTES = 96 * 1024;
 
   /**
-   * The number of padding entries that a purge appends beyond a log segment's nominal size, because
-   * a segment can grow slightly larger than that size.
+   * A purge appends padding entries to force the Raft log to start a new segment file. This many
+   * extra entries are appended, because a segment can grow slightly beyond its configured size.
    */
   private static final int EXTRA_PADDING_ENTRIES = 3;
 
@@ -65,7 +65,7 @@ public final class PurgeCoordinator {
   private final AtomicBoolean busy = new AtomicBoolean();
 
   /**
-   * @param compactor reports up to which purge this member's own files are compacted
+   * @param compactor removes purged records from this member's Raft files, and reports its progress
    */
   public PurgeCoordinator(
       NodeConfig config,
@@ -99,8 +99,8 @@ public final class PurgeCoordinator {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
-      // Commit the purge time first, because a purge that is repeated after a failure no longer
-      // finds the records.
+      // Commit the time of the purge before the deletions. In the opposite order, a retry after a
+      // failure would find no matching records and so would never store the time.
       commitPurgeTimes(found);
       long end = commitDeletionsAndPadding(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
@@ -130,8 +130,9 @@ public final class PurgeCoordinator {
   }
 
   /**
-   * Commits the time of the purge, so that copies left in Pound or the kernel are not replicated
-   * again, even after a restart.
+   * Stores the time of the purge in the Raft log for each affected farm, table and map. Copies of
+   * the purged records that remain in Pound or the kernel are older than this time, and so are not
+   * replicated again, even after a restart.
    */
   private void commitPurgeTimes(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
@@ -145,8 +146,10 @@ public final class PurgeCoordinator {
   }
 
   /**
-   * Commits the deletions, then pads the Raft log until a new segment starts. Returns the index of
-   * the last entry.
+   * Commits the deletions, then appends padding entries until the Raft log starts a new segment
+   * file. The old segment, which contains the purged records, can then be deleted.
+   *
+   * @return the log index of the last entry
    */
   private long commitDeletionsAndPadding(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {

@@ -27,8 +27,8 @@ public final class PurgeLogCompactor implements TableListener {
   }
 
   /**
-   * Returns the last log index of the newest purge whose records are gone from disk, or 0 if there
-   * is none.
+   * Returns the log index of the final entry of the most recent purge command whose records have
+   * been erased from this member's disk. Returns 0 if there is no such purge.
    */
   public long compactedIndex() {
     return compactedIndex.get();

@@ -66,8 +66,10 @@ public final class SnapshotSaveRestore {
   }
 
   /**
-   * Saves the replicated state after a read barrier. Writes nothing and returns empty if any key
-   * matches {@code withheld}.
+   * Writes an up-to-date snapshot of the replicated state to a stream.
+   *
+   * @param withheld selects keys that must not be disclosed
+   * @return the snapshot's header, or empty if such a key exists; nothing is written in that case
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {

@@ -52,7 +52,10 @@ final class WriteReportBuilder {
     return request;
   }
 
-  /** Records the log index, term, epoch and age of the state that is about to be written. */
+  /**
+   * Stores the log index, term, leader epoch and age of the local replica for the report. Call just
+   * before the replica is written to Pound or the kernel.
+   */
   void captureLogPosition() {
     LogStatus status = raft.status();
     index = table.appliedIndex();
@@ -62,9 +65,9 @@ final class WriteReportBuilder {
   }
 
   /**
-   * Returns whether the local replica has any state to write, and adds an error if it is empty or
-   * outdated. A member that started without a quorum has only loaded its snapshot, because it needs
-   * a quorum to learn the commit index.
+   * Returns false if the local replica is empty. Adds an error to the report if the replica is
+   * empty or older than it was before the daemon restarted. Both can happen after a start without a
+   * quorum, because the member then loads its snapshot but cannot apply later log entries.
    */
   boolean checkReplicaNotEmpty() {
     if (table.appliedIndex() == 0) {
@@ -104,7 +107,9 @@ final class WriteReportBuilder {
     failed = true;
   }
 
-  /** Records an error that concerns only one kind. */
+  /**
+   * Adds an error that concerns only one record kind, such as Pound sessions or xt_recent entries.
+   */
   void addError(Kind kind, String text) {
     addError(text);
     errorsByKind.merge(kind, 1, Integer::sum);

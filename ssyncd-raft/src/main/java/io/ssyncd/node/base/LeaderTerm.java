@@ -4,12 +4,13 @@ import io.ssyncd.node.WriteOrder;
 import java.util.UUID;
 
 /**
- * One period of this member's leadership. The period starts with the election and a first log entry
- * (OPEN), and ends when the member steps down or another OPEN entry is applied. This object also
- * fences the leader's writes to Pound and the kernel.
+ * One period of this member's leadership. The period starts with the election, after which the
+ * leader proposes its first log entry (OPEN). It ends when the member steps down or a different
+ * OPEN entry is applied.
  *
- * <p>The fence depends on a lease, which the node thread renews while a quorum responds. A process
- * that was paused finds the lease expired and stops writing until a quorum confirms its leadership.
+ * <p>Writes to Pound and the kernel check this object, and abort when the period has ended or the
+ * leader's lease has expired. The node thread renews the lease while a quorum responds. After a
+ * process pause, writes therefore stop until a quorum confirms the leadership.
  *
  * <p>Thread-safe.
  */
@@ -59,7 +60,10 @@ public final class LeaderTerm implements WriteOrder.Fence {
     leaseExpiryNanos = untilNanos;
   }
 
-  /** Marks this leadership as ended, which aborts all writes that it fences. */
+  /**
+   * Marks this period of leadership as ended, which aborts the leader's writes to Pound and the
+   * kernel.
+   */
   public void end() {
     ended = true;
   }

@@ -17,8 +17,8 @@ public final class MaintenanceModeFlag {
   /** Loads the maintenance mode from the marker file in the data directory. */
   public MaintenanceModeFlag(Path dataDirectory) {
     this.file = dataDirectory.resolve("out-of-service");
-    // If a disk error hides whether the marker file exists, assume maintenance mode so that the
-    // host gets no clients.
+    // The file exists while the member is in maintenance mode. If a disk error prevents the check,
+    // assume maintenance mode, so that the host gets no clients.
     this.enabled = !Files.notExists(file);
   }
 

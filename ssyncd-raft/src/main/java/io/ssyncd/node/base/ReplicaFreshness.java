@@ -19,8 +19,8 @@ public final class ReplicaFreshness {
     this.directory = directory;
     this.upToDateAtMs = directory.readUpToDateAtMs().orElse(0);
     this.index = directory.readUpToDateIndex();
-    // The timestamp was just loaded from disk and needs no saving. The file is rewritten only after
-    // this process has caught up with the Raft log.
+    // Treat the timestamp that was just loaded as already saved, so that the file is not rewritten
+    // until this process has caught up with the Raft log.
     this.savedAtMs = upToDateAtMs;
   }
 

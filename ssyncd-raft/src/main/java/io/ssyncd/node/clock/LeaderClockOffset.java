@@ -14,17 +14,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Estimates how far the clock that timestamped the kernel records is ahead of this host's clock, so
- * that a record has the same age on every host. That clock belongs to the last leader seen
- * ingesting, because each new leader converts the timestamps to its own clock; see {@link
- * TimestampRebase}. The estimate is stored against the local monotonic clock and survives the
- * leader's death.
+ * Estimates how far the leader's clock is ahead of this host's clock. The offset is used to correct
+ * the timestamps of xt_recent and nftables records, so that a record has the same age on every
+ * host.
  *
- * <p>No correction applies if the offset is within the estimate's error or {@link #MIN_CORRECTION},
- * or after the leader's clock has jumped.
+ * <p>The reference is the last leader that was seen replicating, because each new leader converts
+ * all timestamps to its own clock; see {@link TimestampRebase}. The estimate is relative to the
+ * local monotonic clock, and stays valid after that leader dies.
  *
- * <p>Only the node thread may call {@link #update} and {@link #switchToLocalClock}; {@link
- * #aheadMs} is thread-safe.
+ * <p>Timestamps are not corrected if the offset is smaller than the estimate's error or {@link
+ * #MIN_CORRECTION}, or after the leader's clock has jumped.
+ *
+ * <p>Only the node thread may call {@link #update} and {@link #switchToLocalClock}. {@link
+ * #leaderClockAheadMs} is thread-safe.
  */
 public final class LeaderClockOffset {
   /**
@@ -34,8 +36,8 @@ public final class LeaderClockOffset {
   static final Duration MIN_CORRECTION = Duration.ofMillis(5);
 
   /**
-   * How long a precise estimate is preferred over newer, less precise ones. Clocks drift by about 3
-   * ms in this time, which is less than {@link #MIN_CORRECTION}.
+   * How long a precise clock offset measurement is preferred over newer, less precise measurements.
+   * Clocks drift apart by only about 3 ms in this time, which is too little to need a correction.
    */
   static final Duration ESTIMATE_RETENTION = Duration.ofMinutes(1);
 
@@ -95,8 +97,8 @@ public final class LeaderClockOffset {
   }
 
   /**
-   * Determines which leader is ingesting and updates the clock offset estimates. Call several times
-   * a second.
+   * Updates the estimated offsets between this host's clock and the clocks of the leader and the
+   * other members. Call several times a second.
    */
   public void update(List<ClusterMemberView.MemberInfo> members, String self) {
     peers.update(members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
@@ -107,8 +109,11 @@ public final class LeaderClockOffset {
   }
 
   /**
-   * @param localWallOffsetMs how far the local wall clock is ahead of the monotonic clock; read
-   *     only once, because a thread pause between two readings would look like a clock offset
+   * Updates the estimated offset to the leader's clock.
+   *
+   * @param localWallOffsetMs how far this host's wall clock is ahead of its monotonic clock. The
+   *     caller measures this once, because a thread pause between two measurements would look like
+   *     a clock offset.
    */
   private void update(
       List<ClusterMemberView.MemberInfo> members, String self, long localWallOffsetMs) {

@@ -65,9 +65,9 @@ public final class LocalTimeTableView implements TableView {
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
-    // HostClock reports a small difference from cluster time as zero. If it does, and the leader's
-    // clock is also close to this host's, use the measured offset to the leader's clock, which is
-    // more precise.
+    // Prefer the measured offset to the leader's clock when both this host and the leader are close
+    // to cluster time (the median of all clocks). That offset is more precise, because HostClock
+    // rounds small deviations from cluster time to zero.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
   }
 
@@ -77,8 +77,9 @@ public final class LocalTimeTableView implements TableView {
   }
 
   /**
-   * Returns a view for the leader, whose records already use its own clock. Only the times of clear
-   * and purge commands are converted.
+   * Returns the leader's view of the replicated state. Record timestamps are left unchanged,
+   * because they already come from the leader's clock. Only the stored times of operators' {@code
+   * clear} and {@code purge} commands are converted to this host's clock.
    */
   public static TableView ofLeader(TableView table) {
     return new LocalTimeTableView(table, () -> 0);

@@ -55,8 +55,9 @@ public final class TimestampRebase {
   }
 
   /**
-   * Returns whether the record timestamps already match this host's clock. If so, makes the local
-   * clock the reference from now on.
+   * Returns whether the record timestamps need no conversion, because the previous leader's clock
+   * agrees with this host's clock. In that case, this method also stops tracking the offset to the
+   * previous leader's clock.
    */
   public boolean adoptLocalClockIfInSync() {
     boolean same = clock.leaderClockAheadMs() == 0;

@@ -21,11 +21,15 @@ sealed interface DiffRequest {
    */
   byte VERSION = 1;
 
-  /** Returns the ID of the comparison, which is also the ID of its marker entry in the Raft log. */
+  /**
+   * Returns the ID of the comparison. The Raft log entry at which both members copy their state for
+   * the comparison has the same ID.
+   */
   UUID request();
 
   /**
-   * Instructs a member to freeze a copy of its state when it applies the comparison's marker entry.
+   * Tells a member to copy its replicated state when it applies the Raft log entry that has this
+   * comparison's ID. Both compared members thus copy their state at the same log index.
    */
   record Prepare(UUID request) implements DiffRequest {}
 

@@ -26,7 +26,10 @@ final class DiffRequestHandler {
   /** Response status: the request succeeded, and any payload follows. */
   static final byte OK = 0;
 
-  /** Response status: this member has not applied the comparison's marker entry yet. */
+  /**
+   * Response status: retry later, because this member has not yet applied the log entry at which
+   * the states are compared.
+   */
   static final byte WAIT = 1;
 
   /** Response status: the comparison is unknown or has expired. */

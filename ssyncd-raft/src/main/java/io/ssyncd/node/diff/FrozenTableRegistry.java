@@ -34,8 +34,8 @@ final class FrozenTableRegistry implements TableListener {
   }
 
   /**
-   * Registers a comparison, so that the state is copied when its marker entry is applied. Returns
-   * false if too many are registered.
+   * Registers a comparison with another member. The replicated state is copied when the log entry
+   * with this request ID is applied. Returns false if too many comparisons are registered.
    */
   synchronized boolean tryRegisterComparison(UUID request) {
     dropExpired();
@@ -52,8 +52,8 @@ final class FrozenTableRegistry implements TableListener {
   }
 
   /**
-   * Returns the comparison's frozen copy, or null if its marker entry is not applied yet or the
-   * copy was released.
+   * Returns the copy of the replicated state that was made for a comparison. Returns null if the
+   * copy has not been made yet or was already released.
    */
   synchronized @Nullable FrozenTable find(UUID request) {
     PendingComparison known = comparisons.get(request);
@@ -75,8 +75,8 @@ final class FrozenTableRegistry implements TableListener {
   }
 
   /**
-   * Copies the state when a registered marker entry is applied. Runs on the apply thread, so the
-   * copy matches that log index exactly.
+   * Copies the replicated state if the applied log entry belongs to a registered comparison. Runs
+   * on the thread that applies log entries, so the copy matches this log index exactly.
    */
   @Override
   public synchronized void applied(long index, @Nullable Entry entry, Outcome outcome) {

@@ -62,8 +62,8 @@ final class ReplicaComparison {
   }
 
   /**
-   * Instructs both members to freeze a copy of their state when they apply the marker entry. Call
-   * before proposing that entry.
+   * Tells both members to copy their replicated state when they apply the log entry with this
+   * comparison's ID. Call before proposing that entry.
    */
   void prepareMembers() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
@@ -85,7 +85,10 @@ final class ReplicaComparison {
     private static final ScopeDigest NOTHING = new ScopeDigest(0, 0);
   }
 
-  /** Compares the two frozen copies. Call after the marker entry is committed. */
+  /**
+   * Compares the two members' copies of the replicated state. Call after committing the log entry
+   * that makes the members take these copies.
+   */
   TableDiff compare() throws LogUnavailableException, InterruptedException {
     try {
       Summary one = fetchSummary(first);
@@ -217,8 +220,8 @@ final class ReplicaComparison {
   }
 
   /**
-   * Sends a request and returns the response payload, retrying until the member has applied the
-   * marker entry.
+   * Sends a request to a member and returns the response payload. Retries while the member has not
+   * yet applied the log entry at which the states are compared.
    */
   private DataInputStream sendWithRetry(String member, DiffRequest diffRequest)
       throws IOException, LogUnavailableException, InterruptedException {

@@ -47,7 +47,8 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   }
 
   /**
-   * Creates an instance with a custom way to propose marker entries.
+   * Creates an instance that proposes log entries through the given function. Each comparison
+   * proposes one entry, which fixes the log index at which the members are compared.
    *
    * @param propose submits an entry to the Raft log
    */

@@ -43,8 +43,8 @@ public final class FeedReadiness {
   private boolean failed;
 
   /**
-   * The number of failed writes so far that are explained by a host problem which the endpoint
-   * reported, such as a missing map. Updated whenever the endpoint reports such a problem.
+   * The total number of failed writes at the time when the endpoint last reported a host problem,
+   * such as a missing nftables map. These failures are attributed to that problem.
    */
   private long explainedFailures;
 
@@ -157,10 +157,10 @@ public final class FeedReadiness {
   }
 
   /**
-   * Returns the readiness of a proxy that is intentionally not running, or null if the proxy should
-   * be running. The absence is intentional if the farm is not configured on this host, or if the
-   * proxy is started only on promotion. No setting declares the second case, so it is inferred from
-   * the proxy never having run while this member was a follower.
+   * Returns the failover readiness if the proxy is stopped on purpose, or null if the proxy should
+   * be running. A proxy is stopped on purpose if its farm is not configured on this host, or if it
+   * is started only when the host becomes leader. No setting declares the second case, so it is
+   * assumed if the proxy has never run while this member was a follower.
    */
   private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(Setup setup) {
     if (!setup.configured() && !everConnected) {
@@ -203,8 +203,9 @@ public final class FeedReadiness {
     SinkHealth health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
-      // If the cause of the failed write has been fixed, report "catching up", so that a planned
-      // handover waits for the retry instead of being refused.
+      // If all failed writes were caused by a host problem that has since been fixed, the retry
+      // should succeed. Report "catching up" in that case, so that a planned handover waits instead
+      // of being refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);

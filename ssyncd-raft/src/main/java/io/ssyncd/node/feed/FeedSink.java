@@ -93,8 +93,10 @@ public final class FeedSink {
   }
 
   /**
-   * Returns whether the sink was never written, its last write did not finish, or its process was
-   * replaced since. A write counts as finished even if records were refused or failed verification.
+   * Returns whether the replicated records must be written to Pound or the kernel. That is the case
+   * if no write has completed yet, the last write failed or was aborted, or Pound has restarted
+   * since. Records that were refused or failed verification do not by themselves require another
+   * write.
    */
   public boolean needsWrite() {
     NodeStatus.SinkStatus now = health.status();
@@ -115,7 +117,10 @@ public final class FeedSink {
     return feed + " is missing " + count + " records";
   }
 
-  /** Clears the reported problems of earlier writes that no longer apply. */
+  /**
+   * Clears the warning about an incomplete write once it is obsolete, for example because the proxy
+   * has restarted or the affected records have expired.
+   */
   void clearResolvedProblems(TableView table, long nowNanos) {
     if (isUnwritten()) {
       health.resetIfInState(SinkState.PARTIAL);

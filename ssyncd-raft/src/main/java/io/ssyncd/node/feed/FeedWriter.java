@@ -123,8 +123,8 @@ public final class FeedWriter {
     if (!order.fence().holds()) {
       throw new FencedException(feed + ": no records were written because " + order.fence().why());
     }
-    // A dry run, or an operator's write of only some farms or tables, does not reset the count of
-    // unwritten records.
+    // Leave the count of unwritten records unchanged for a dry run, and for an operator's write of
+    // only some farms or tables. Neither brings all records up to date.
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
@@ -143,8 +143,9 @@ public final class FeedWriter {
   }
 
   /**
-   * Logs a write that failed or was cancelled, and records it in {@link SinkHealth}. The error of a
-   * cancelled write states its progress, and a later write restores the remaining records.
+   * Logs a write that failed or was cancelled, and records the error in {@link SinkHealth}. For a
+   * cancelled write, the error message says how far the write got. A later write restores the
+   * remaining records.
    */
   private void recordUnfinishedWrite(
       CancellableTask<?> write, WriteOrder order, Purpose purpose, Throwable error) {

@@ -11,10 +11,14 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects sustained client traffic on a follower's Pound, and reports whether its sessions reach
- * the leader. Dumps, writes and Pound's expiry sweep every 60 s also cause session events, so only
- * events in {@value #WINDOWS} consecutive windows without a write count. Confined to the node
- * thread, except for {@link #warning}.
+ * Detects that clients keep using a follower's Pound, and reports whether their sessions are
+ * forwarded to the leader.
+ *
+ * <p>Session events alone do not prove client traffic. Pound also sends them when ssyncd lists or
+ * writes sessions, and when it expires sessions every 60 s. Traffic is therefore reported only
+ * after {@value #WINDOWS} consecutive sampling periods that had events but no write.
+ *
+ * <p>Confined to the node thread, except for {@link #warning}.
  */
 public final class FollowerTrafficDetector {
   private static final Duration WINDOW = Duration.ofSeconds(10);
@@ -75,9 +79,9 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed local) {
-    // A source that can forward a follower's sessions lets standby sync write to its proxy even
-    // during client traffic. For such a source, count only the events that clients cause, so that
-    // ssyncd's own writes are not mistaken for traffic.
+    // If this follower can forward sessions to the leader, ssyncd keeps writing replicated sessions
+    // to Pound during client traffic. Count only the events that clients cause in that case, so
+    // that these writes are not mistaken for traffic.
     boolean standby = local.standbyController().canForwardToLeader();
     long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     TrafficSample before = samples.get(local.feed());

@@ -22,10 +22,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state of one farm or record kind during one leader term. The leader first writes the
- * replicated records to the sink, with retries, and then ingests changes from the source. Each term
- * gets a new instance, so that callbacks from an old term have no effect. Confined to the node
- * thread.
+ * Drives the replication of one farm, or one group of kernel tables or maps, during one leader
+ * term. The leader first writes the replicated records to its Pound or kernel, with retries. It
+ * then replicates the local changes.
+ *
+ * <p>Each term gets a new instance, so that callbacks from an old term have no effect. Confined to
+ * the node thread.
  */
 public final class LeaderFeed {
   private static final Logger log = LoggerFactory.getLogger(LeaderFeed.class);
@@ -135,8 +137,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Returns whether the first write has succeeded, failed, or run for longer than the given
-   * timeout.
+   * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
+   * has been running for longer than the timeout.
    */
   boolean isWriteAttemptedOrOverdue(Duration timeout) {
     return writeAttempted
@@ -195,7 +197,10 @@ public final class LeaderFeed {
     loop.schedule(retry.next(), this::retryWrite);
   }
 
-  /** Retries the write, or postpones it again while the leader's lease is expired. */
+  /**
+   * Retries the failed write to Pound or the kernel. If the leader's lease has expired, schedules
+   * another retry instead.
+   */
   private void retryWrite() {
     if (phase != Phase.RETRYING) {
       return;
@@ -259,8 +264,8 @@ public final class LeaderFeed {
 
   /** Stops ingest and schedules a new write, because the restarted proxy has no sessions. */
   private void onProxyRestarted() {
-    // Sessions are restored both while ingest runs (INGESTING) and while it is paused (WRITTEN). A
-    // paused ingest would otherwise resume later from an empty proxy.
+    // Restore the sessions even if replication of local changes is paused (phase WRITTEN).
+    // Otherwise replication would later resume from an empty proxy.
     if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
       return;
     }

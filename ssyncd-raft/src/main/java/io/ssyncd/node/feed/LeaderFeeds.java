@@ -34,9 +34,10 @@ public final class LeaderFeeds {
   private int currentKindIndex;
 
   /**
-   * @param order the record kinds to write, in order; other kinds count as already written
-   * @param kindTimeout how long a record kind waits for the preceding one
-   * @param feedFactory creates the per-term state of a feed
+   * @param order the record kinds that a new leader restores, in order; unlisted kinds are not
+   *     written
+   * @param kindTimeout how long the writes of one record kind may delay the writes of the next kind
+   * @param feedFactory creates the object that replicates one farm or record kind during this term
    */
   public LeaderFeeds(
       List<Kind> order,
@@ -77,7 +78,11 @@ public final class LeaderFeeds {
     }
   }
 
-  /** Starts the writes for each record kind whose preceding kinds have been attempted. */
+  /**
+   * Starts the waiting writes to Pound and the kernel whose turn has come. Record kinds are written
+   * in the configured order. A kind's turn comes when all writes of the earlier kinds have
+   * succeeded, failed or taken too long.
+   */
   public void startDueWrites() {
     while (currentKindIndex < order.size() && areAllWritesAttempted(order.get(currentKindIndex))) {
       currentKindIndex++;
@@ -132,8 +137,9 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Requests a full resync from sources whose records were rejected by a record limit, once usage
-   * has fallen below that limit.
+   * Makes each source report its local records again if some were rejected because the cluster had
+   * reached its maximum record count. Does nothing until the count has fallen clearly below that
+   * maximum.
    */
   public void resyncRejectedRecords(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {

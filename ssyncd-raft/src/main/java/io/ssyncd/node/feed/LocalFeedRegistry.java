@@ -70,8 +70,8 @@ public final class LocalFeedRegistry implements HostRecords {
   private volatile List<LocalFeed> publishedFeeds = List.of();
 
   /**
-   * A thread-safe index of the active feeds, because listing the replicated state needs one lookup
-   * per record.
+   * The active feeds, indexed for fast lookup from any thread. Speed matters, because listing the
+   * replicated state looks up the feed of every record.
    */
   private volatile Map<Feed, LocalFeed> byFeed = Map.of();
 
@@ -305,7 +305,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Returns whether a promotion writes the records of a table or map after converting them to
+   * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
   private boolean isWrittenAsOtherKind(Scope scope) {
@@ -315,9 +315,9 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Closes the endpoint of a farm or record kind on its writer thread, because closing can block.
-   * The endpoint is not reopened until it is closed, because two connections to one Pound interfere
-   * with each other.
+   * Closes the connection to one Pound, or to one group of kernel tables or maps. Closing can
+   * block, so it runs on that feed's writer thread. The feed is not reopened until closing has
+   * finished, because two connections to one Pound interfere with each other.
    */
   private void close(LocalFeed local) {
     live.remove(local.feed());

@@ -3,10 +3,13 @@ package io.ssyncd.node.feed;
 import java.time.Duration;
 
 /**
- * Limits how often the leader writes sessions forwarded by standbys to its busy Pound while the
- * VIP's location is unknown. In that situation, standbys cannot tell health checks from clients,
- * and forward sessions continuously. Each write makes Pound dump all its sessions, and repeated
- * dumps under load have crashed Pound. Not thread-safe.
+ * Limits how often the leader writes forwarded sessions to its Pound while that Pound is busy.
+ *
+ * <p>The limit applies only while the VIP's location is unknown. Standbys then cannot tell health
+ * checks from clients, so they forward sessions continuously. Each write makes Pound send its whole
+ * session table, and doing that repeatedly under load has crashed Pound.
+ *
+ * <p>Not thread-safe.
  */
 final class MergeThrottle {
   /**
@@ -16,8 +19,8 @@ final class MergeThrottle {
   static final Duration WINDOW = Duration.ofSeconds(10);
 
   /**
-   * The shortest time between the starts of two windows in which forwarded sessions may be written
-   * to a busy Pound.
+   * Forwarded sessions are written to a busy Pound only during short time windows. At most one such
+   * window starts in this period.
    */
   static final Duration PERIOD = Duration.ofMinutes(10);
 

@@ -25,9 +25,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes records that standbys forwarded to one of the leader's sinks, whether or not its source is
- * ingesting. One write runs at a time, followed by a pause of the same length. Lives for one term,
- * on the node thread.
+ * Writes the records that standbys have forwarded into the leader's Pound or kernel. This happens
+ * even while the leader's own changes are not being replicated.
+ *
+ * <p>One write runs at a time, and is followed by a pause as long as the write took. An instance
+ * lasts for one leader term and is confined to the node thread.
  */
 final class MergedRecordWriter {
   private static final Logger log = LoggerFactory.getLogger(MergedRecordWriter.class);
@@ -70,9 +72,10 @@ final class MergedRecordWriter {
   }
 
   /**
-   * Returns the number of forwarded records that remain to be written. Returns 0 while writes are
-   * throttled, because a steady stream of forwarded health-check sessions would otherwise make a
-   * working leader report "catching up" indefinitely.
+   * Returns the number of forwarded records that are not yet written to Pound or the kernel. This
+   * number counts against the leader's readiness. It is reported as 0 while writes are throttled,
+   * because sessions from health checks keep arriving then, and a healthy leader would appear to be
+   * catching up forever.
    */
   private long countUnwrittenRecords() {
     return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
@@ -120,8 +123,9 @@ final class MergedRecordWriter {
   }
 
   /**
-   * Returns whether writes to a busy proxy must wait. Delayed records are already committed and
-   * stay queued. A full queue is never throttled.
+   * Returns whether the next write of forwarded sessions must wait because the proxy is busy.
+   * Waiting loses nothing, because the sessions are already committed and stay queued. Returns
+   * false if the queue is full.
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class SinkBacklog {
 
   /**
-   * The assumed time to write one record until it has been measured; see
+   * The estimated time to write one session to Pound, used until a real write has been timed. See
    * docs/internals/benchmark.md.
    */
   private static final long PROXY_RECORD_NANOS = 200_000;
@@ -23,9 +23,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * A write contributes one sample to the write-speed estimate for every this many records. Fixed
-   * costs dominate a smaller write, so a smaller write is sampled only if it lowers the estimated
-   * time per record.
+   * The number of written records that count as one sample in the estimate of the write time per
+   * record. Smaller writes are dominated by fixed costs, so they are ignored unless they were
+   * faster than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -36,14 +36,15 @@ final class SinkBacklog {
   private static final int SAMPLES = 5;
 
   /**
-   * A backlog that needs more than this multiple of the allowed failover delay is reported
-   * immediately.
+   * If writing the pending records would take more than this multiple of the allowed failover
+   * delay, the backlog is reported without a grace period.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
-   * How long a backlog must slightly exceed the allowed failover delay before it is reported, so
-   * that one slow write raises no alarm.
+   * If writing the pending records would take only slightly longer than the allowed failover delay,
+   * the backlog is reported only after it has lasted this long. One slow write therefore raises no
+   * alarm.
    */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -52,17 +53,16 @@ final class SinkBacklog {
   private long recordNanos;
 
   /**
-   * The number of record changes since replication started. The field {@link #written} counts how
-   * many of these changes have reached the local proxy or kernel.
+   * The total number of changes to the replicated records since replication started, including
+   * changes that are already written to the local proxy or kernel.
    */
   private long changes;
 
   private long written;
 
   /**
-   * How often Pound or the kernel has lost all its records. Starts at 1, because the sink must be
-   * filled initially. The field {@link #refills} counts how many of these losses a write has
-   * repaired.
+   * How many times Pound or the kernel has lost all its records, for example in a restart. Starts
+   * at 1, because the first write must restore all records too.
    */
   private long losses = 1;
 
@@ -79,8 +79,11 @@ final class SinkBacklog {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The values of the change counter and the content-loss counter when a write started. If the
-   * write succeeds, everything counted up to these values has been written.
+   * The counts at the start of a write. A successful write has covered all record changes and all
+   * losses counted here.
+   *
+   * @param changes the number of changes to the replicated records so far
+   * @param losses how many times Pound or the kernel has lost all its records so far
    */
   record Write(long changes, long losses, long startNanos) {}
 
@@ -131,7 +134,8 @@ final class SinkBacklog {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
     if (records > 0) {
-      // Exclude the verification time, because a failover does not wait for verification.
+      // Exclude the time spent reading the records back for verification, because a failover does
+      // not wait for that step.
       long endNanos = writtenNanos == null ? nowNanos : writtenNanos;
       addSample(records, (endNanos - write.startNanos()) / records);
     }

@@ -54,7 +54,11 @@ public final class SinkHealth {
   private long writes;
   private long failures;
 
-  /** The running promotion write, or null. While it runs, other writes do not change the state. */
+  /**
+   * Identifies the running write with which this member, as the new leader, restores its records;
+   * null if there is none. While that write runs, other writes cannot change the reported sink
+   * state.
+   */
   private @Nullable Object promotionWrite;
 
   private long reviewedNanos = System.nanoTime() - RECHECK_INTERVAL.toNanos();
@@ -86,8 +90,8 @@ public final class SinkHealth {
   }
 
   /**
-   * Forgets the write that this member started as a new leader, and changes the sink's state from
-   * WRITING back to IDLE. Any other state is kept.
+   * Called when a new leader's write to Pound or the kernel is cancelled. Resets the sink's state
+   * to IDLE if it is WRITING, and lets other writes change the state again.
    */
   synchronized void onPromotionCancelled() {
     promotionWrite = null;
@@ -169,10 +173,9 @@ public final class SinkHealth {
   }
 
   /**
-   * Records the error of a write that ended early, without putting the sink into the FAILED state.
-   * A new leader's write normally stops other writes from changing the sink's state. That
-   * restriction ends if the leader's write is the aborted one, because its retry may be a long time
-   * away.
+   * Stores the error of a write that ended early, but does not set the sink's state to FAILED. If
+   * the write was a new leader's initial write, other writes may change the sink's state again from
+   * now on, because the retry may not come soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
@@ -223,8 +226,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // Comparing the status proves that no other write finished while the records were
-              // scanned.
+              // The status is unchanged only if no other write finished during the scan above, so
+              // the scan's result is still valid.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }

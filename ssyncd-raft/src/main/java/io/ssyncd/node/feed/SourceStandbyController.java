@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SourceStandbyController {
   /**
-   * When a source starts, it also reports the records that clients used this long before the start.
-   * Clients may arrive before the source starts, because the VIP's location is polled only twice a
-   * second.
+   * A source that starts also reports the records that clients used up to this long before. Clients
+   * can reach this host before ssyncd notices the VIP and starts the source, because the VIP is
+   * polled only twice a second.
    */
   private static final Duration STARTUP_REPORT_WINDOW = Duration.ofMillis(1500);
 
   /**
-   * How long a source keeps polling the kernel after the VIP has left this host. The time is enough
-   * for a leadership handover plus one more complete read of a large kernel table.
+   * How long this member keeps polling its kernel tables for new records after the VIP has left.
+   * The time covers a leadership handover and one more complete read of a large kernel table.
    */
   private static final Duration LINGER = Duration.ofSeconds(15);
 
@@ -67,9 +67,9 @@ public final class SourceStandbyController {
   private boolean vipKnown;
 
   /**
-   * The time in milliseconds since which the source has reported changes without interruption,
-   * whether as a standby or as the leader. Uses the same clock as the timestamps of the source's
-   * records.
+   * When the source began to report local changes, in milliseconds on the clock that timestamps its
+   * records. Switching between the leader and standby roles does not reset this time; only stopping
+   * the source does.
    */
   private long sinceMs;
 
@@ -80,8 +80,8 @@ public final class SourceStandbyController {
   }
 
   /**
-   * Sets the forwarding queue, which enables standby mode. Sources without a queue are only started
-   * and stopped, as in version 1.0.0.
+   * Sets the queue through which this member forwards local records to the leader. Without a queue,
+   * the source runs only while this member replicates as the leader, as in ssyncd 1.0.0.
    */
   public void setForwardingQueue(ForwardingQueue to) {
     queue = to;
@@ -118,8 +118,10 @@ public final class SourceStandbyController {
   }
 
   /**
-   * Returns the number of records waiting to be forwarded or, on the leader, to be written. Returns
-   * 0 unless that backlog has existed for longer than {@link Readiness#MAX_DELAY}.
+   * Returns the number of records that are delayed on their way from a standby to the leader's
+   * proxy or kernel. A standby counts records that the leader has not acknowledged, and the leader
+   * counts forwarded records that it has not written. Returns 0 until such records have been
+   * waiting for longer than {@link Readiness#MAX_DELAY}.
    */
   public long countOverdueRecords(long nowNanos) {
     ForwardingQueue to = queue;
@@ -142,7 +144,11 @@ public final class SourceStandbyController {
     switchMode(Mode.INGESTING);
   }
 
-  /** Switches the source to standby mode if it supports that, and otherwise stops it. */
+  /**
+   * Called when this member stops replicating as the leader. If the source can forward local
+   * records to the next leader (standby mode), it switches to that mode. Otherwise the source is
+   * stopped.
+   */
   void onIngestStopped() {
     ForwardingQueue to = queue;
     if (to == null) {
@@ -169,8 +175,8 @@ public final class SourceStandbyController {
   }
 
   /**
-   * Returns whether the source can forward local records to the leader while this member is not
-   * ingesting.
+   * Returns whether this member can forward the source's local records to the leader, instead of
+   * committing them itself.
    */
   boolean canForwardToLeader() {
     return queue != null;

@@ -24,7 +24,10 @@ final class StandbyFeedSync {
   /** If more tables or maps than this have changed, the next write covers all of them. */
   private static final int MAX_DIRTY_SCOPES = 256;
 
-  /** How often all kernel tables are compared, to detect changes made by other programs. */
+  /**
+   * How often a follower compares all its kernel tables with the replicated state, to detect
+   * changes made by other programs.
+   */
   private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(1);
 
   private final LocalFeed local;
@@ -34,15 +37,16 @@ final class StandbyFeedSync {
   private boolean fullSyncNeeded = true;
 
   /**
-   * The number of log entries that changed these records. Starts at 1, so that the sink counts as
-   * outdated until the first write.
+   * The number of applied log entries that changed this feed's records. Starts at 1, so that Pound
+   * or the kernel counts as outdated until the first write.
    */
   private long changeCount = 1;
 
   private long writtenChangeCount;
 
   /**
-   * The time since which a complete refill of the sink has been pending; null once it has finished.
+   * When Pound or the kernel was found to need all its records written, either at startup or after
+   * losing them. Null once that write has finished.
    */
   private @Nullable Long initialSyncSinceNanos = System.nanoTime();
 
@@ -60,7 +64,7 @@ final class StandbyFeedSync {
   private volatile @Nullable String pauseReason;
   private volatile @Nullable CancellableTask<?> write;
 
-  /** The last observed count of client events, and the time at which that count last changed. */
+  /** The number of client events that the proxy had reported at the last check. */
   private long traffic;
 
   private @Nullable Long trafficNanos;
@@ -122,8 +126,8 @@ final class StandbyFeedSync {
 
   /** Returns whether changes are pending and the next write may start now. */
   synchronized boolean isDue(long nowNanos) {
-    // Skip the periodic full comparison for Pound, because each one needs an expensive session
-    // dump.
+    // Compare kernel tables in full at regular intervals. Pound is exempt, because reading all its
+    // sessions is expensive.
     fullSyncNeeded |=
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
     boolean due =
@@ -189,8 +193,8 @@ final class StandbyFeedSync {
   /** Updates the count of client events and returns whether it changed within the given window. */
   boolean hasRecentTraffic(long seen, long nowNanos, Duration window) {
     if (trafficNanos == null || seen != traffic) {
-      // The first call only records the event count as a baseline, because those client events
-      // predate this member's becoming a follower.
+      // On the first call, only store the event count as a baseline. Events counted so far occurred
+      // before this member became a follower, and so are not recent traffic.
       boolean first = trafficNanos == null;
       trafficNanos = first ? nowNanos - window.toNanos() : nowNanos;
       traffic = seen;

@@ -35,16 +35,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs standby sync: writes replicated changes to a follower's Pound and kernel, so that a
- * promotion has little left to write. Each write is incremental and verified. Writes are limited by
- * the configured interval and CPU budget, and are cancelled as soon as this member is elected.
+ * Writes replicated changes to a follower's Pound and kernel (standby sync), so that little is left
+ * to write after a failover. Each write is incremental and verified. Writes are limited by the
+ * configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
- * <p>A proxy may drop client events during a write. A source that supports standby mode recovers
- * them, so its proxy gets {@linkplain WriteOrder#ofServing serving} orders while it has traffic.
- * Other proxies are not written while they have traffic.
+ * <p>A proxy may drop the events of its clients during a write. A proxy with client traffic is
+ * therefore written only if its source can recover those events; see {@link WriteOrder#ofServing}.
  *
- * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status queries and
- * the {@link TableListener} methods, which must receive every log entry.
+ * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status getters and
+ * the {@link TableListener} methods. The listener methods must receive every log entry.
  */
 public final class StandbySyncScheduler implements TableListener {
   /**
@@ -151,8 +150,8 @@ public final class StandbySyncScheduler implements TableListener {
       String why = local.standbyController().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
-        // Clear an earlier write failure while writes are paused, because the warning
-        // not-kept-current already reports the pause.
+        // Writes are paused, so clear the warning about an earlier failed write. A separate warning
+        // (not-kept-current) already reports the pause.
         local.health().resetIfInState(SinkState.FAILED);
       }
       feed.onEmptied(local.sink().pollEmptiedScopes(), now);
@@ -203,8 +202,8 @@ public final class StandbySyncScheduler implements TableListener {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(table, new StandbySyncFence(feed, serving), serving);
     if (!following) {
-      // Another thread changed the role before the write was registered, so the write must be
-      // cancelled here.
+      // This member stopped being a follower while the write was being started. The thread that
+      // handled the role change could not see the write yet, so cancel it here.
       write.cancel();
     }
     var unused =

@@ -162,8 +162,8 @@ final class HistoryScan {
     }
     Map<SessionKey, SessionRecord> restoredRecords = restoring;
     if (restoredRecords == null || !entry.request().equals(restore)) {
-      // Entries of a restore that began before the log's first index, or that was superseded, are
-      // skipped.
+      // Skip this step of a snapshot restore, because the restore began in the compacted part of
+      // the log or was replaced by a later restore.
       return;
     }
     if (step instanceof Entry.RestoreStep.Part part) {
@@ -181,9 +181,9 @@ final class HistoryScan {
   }
 
   /**
-   * Adds the values from a restored snapshot file to the record histories. The actual restore keeps
-   * records that changed after the snapshot was saved, but the log alone does not show which
-   * records those were.
+   * Adds the value from the restored snapshot file to each record's history. This can be
+   * inaccurate: a restore keeps records that changed after the snapshot was saved, and the log does
+   * not show which records those were.
    */
   private void finishRestore(
       long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {

@@ -45,10 +45,11 @@ final class LogReplayFilter {
   }
 
   /**
-   * Returns whether this batch shows that the first batches of the compacted log came from a
-   * deposed leader. That is the case if this batch has a newer epoch (leadership period) that began
-   * before the log's first index. If so, forgets the epoch that was inferred from those first
-   * batches.
+   * Checks whether the first batches of a compacted log were wrongly assumed to be valid. They came
+   * from a deposed leader if this batch belongs to a newer epoch (leadership period) that began
+   * before the log's first index.
+   *
+   * @return true if so; the epoch inferred from those first batches is then discarded
    */
   boolean discardAssumedEpochIfStale(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
@@ -79,8 +80,8 @@ final class LogReplayFilter {
   }
 
   /**
-   * Resets the expected batch sequence for a new leader epoch. Called when a leader's first entry
-   * (OPEN) takes effect, and at the end of a snapshot restore.
+   * Starts a new epoch (leadership period), in which batch sequence numbers start again. Called
+   * when a leader's first log entry (OPEN) takes effect, and at the end of a snapshot restore.
    */
   void startEpoch(long index, @Nullable String by) {
     epoch = index;

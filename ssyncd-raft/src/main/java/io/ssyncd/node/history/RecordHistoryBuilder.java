@@ -55,8 +55,8 @@ final class RecordHistoryBuilder {
       liveKeys.remove(aliasKey);
     }
     if (change.record() != null || liveKeys.isEmpty()) {
-      // A delete enters the history only when it removes the last key under which the record
-      // exists.
+      // One record can exist under several equivalent keys. Record a deletion only when the last of
+      // these keys is deleted.
       appendToHistory(change);
     }
   }

@@ -228,7 +228,10 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Returns true once after each overflow, when the queue has drained enough for a resync. */
+  /**
+   * Returns true if this queue has dropped changes in an overflow and has since drained enough for
+   * the source to report all its records again. Returns true only once per overflow.
+   */
   boolean getAndClearResyncDue() {
     synchronized (pending) {
       boolean caughtUp =
@@ -294,8 +297,8 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Drops the queued changes of a farm, table or map that is being cleared. The clear supersedes
-   * them and must precede all later changes.
+   * Drops the queued changes of a farm, table or map whose records are all being deleted. That
+   * deletion makes the earlier changes obsolete, and must be committed before any later change.
    */
   private void dropPendingChanges(Scope scope) {
     for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {

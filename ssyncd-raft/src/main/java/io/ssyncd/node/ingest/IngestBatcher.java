@@ -94,9 +94,10 @@ public final class IngestBatcher {
   private record DrainRequest(FeedIntake intake, CompletableFuture<Void> done) {}
 
   /**
-   * Creates the batcher for a leader term whose OPEN entry has been applied.
+   * Creates the batcher for one leader term. Call after the leader's first log entry (OPEN) has
+   * been applied.
    *
-   * @param thread the ingest thread
+   * @param thread the thread that builds and proposes batches (the ingest thread)
    * @param onFailure called once on the ingest thread if this term's batches are rejected
    * @param onCapacityAvailable called on the ingest thread when a queue that overflowed has space
    *     again
@@ -184,8 +185,8 @@ public final class IngestBatcher {
 
   /** Stops proposing batches. A batch in flight may still be committed. Thread-safe. */
   public void stop() {
-    // Close the queues first, because callers waiting for a drain check the closed flag to
-    // distinguish a commit from a shutdown.
+    // Close the queues before completing the futures that wait for a queue to drain. A waiting
+    // caller then finds its queue closed, and knows that the changes may not be committed.
     for (FeedIntake intake : intakes) {
       intake.close();
     }
@@ -221,8 +222,8 @@ public final class IngestBatcher {
   }
 
   private void pauseFor(long nanos) {
-    // Setting batchScheduled stops sources from waking this thread during the pause. The timer
-    // proposes the next batch.
+    // Mark the next batch as scheduled, so that new changes do not wake this thread during the
+    // pause. The timer below proposes that batch.
     batchScheduled.set(true);
     if (!pauseScheduled) {
       pauseScheduled = true;

@@ -18,8 +18,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
  */
 public final class TableLimits {
   /**
-   * Rejected records are requested again once the record count falls below this fraction of the
-   * limit.
+   * After the record limit was reached, sources are asked to report their rejected records again
+   * once the record count falls below this fraction of the limit.
    */
   private static final double LOW_WATERMARK_RATIO = 0.95;
 

@@ -45,8 +45,9 @@ public record HandoverPrecheck(
                 known -> !known.member().witness() && !effectiveReadiness(known).isInMaintenance());
     Optional<MemberInfo> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
-    // Proceed if the target is invalid, because the transfer reports that error itself. Without a
-    // leader, a handover cannot do harm.
+    // Proceed in the cases that need no readiness check. An invalid target is reported by the
+    // transfer itself. If no leader is reachable, or the target already leads, a handover cannot
+    // make service worse.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
@@ -68,8 +69,8 @@ public record HandoverPrecheck(
               + targetReadiness.describe()
               + ")");
     }
-    // Do not wait for the target to catch up if it already has the clients or the leader has an
-    // outage.
+    // Hand over without waiting for the target to catch up if clients already use the target, or if
+    // the target can serve clients that the leader cannot.
     boolean urgent = targetHasClients || Ranking.hasFewerOutages(targetReadiness, leaderReadiness);
     boolean catchingUp =
         targetReadiness.problems().values().stream()
@@ -81,9 +82,10 @@ public record HandoverPrecheck(
   }
 
   /**
-   * Returns a member's readiness as a handover target. If the VIP follows the leader, a stopped
-   * proxy always counts as an outage. Otherwise, on a member that runs ssyncd 1.0.0, a stopped
-   * proxy is assumed to start on promotion.
+   * Returns a member's readiness for the handover decision, which depends on whether a stopped
+   * proxy counts as a fault. If the VIP follows the leader, a stopped proxy is always a fault.
+   * Otherwise the member's own report decides. A member that runs ssyncd 1.0.0 does not report
+   * this, so its proxy is assumed to start when that member becomes leader.
    */
   private MemberReadiness effectiveReadiness(MemberInfo known) {
     MemberReadiness readiness =

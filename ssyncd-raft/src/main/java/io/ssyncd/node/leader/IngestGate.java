@@ -49,10 +49,12 @@ final class IngestGate {
   }
 
   /**
-   * Returns whether the leader may replicate local changes of the farms, tables and maps to which
-   * it has already restored the replicated records.
+   * Returns whether the leader may replicate local changes. This requires a quorum and the VIP. In
+   * addition, all replicated records must be restored on this host, or the promotion deadline must
+   * have passed.
    *
-   * @param verified whether the records have been restored to all of them
+   * @param verified whether the replicated records have been restored to all local proxies and
+   *     kernel tables
    */
   boolean mayIngest(LeaderTerm leaderTerm, boolean verified) {
     return quorum && vipHere && !closed && (verified || isPastDeadline(leaderTerm));

@@ -133,9 +133,10 @@ public final class LeadershipTransferCoordinator {
       if (best.isEmpty()) {
         return failWithLogUnavailable("no other member that could become leader is reachable");
       }
-      // If the VIP follows the leader, refuse a successor that can serve fewer clients, because the
-      // transfer would cause an outage and be reversed. If the VIP does not follow the leader,
-      // accept such a successor, because its proxy may only be started when it becomes leader.
+      // If the VIP follows the leader, refuse a successor with more outages than this member,
+      // because clients would lose service and the successor would hand leadership back. In other
+      // setups, accept such a successor, because its proxy may be configured to start only when it
+      // becomes leader.
       MemberReadiness its =
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader

@@ -46,7 +46,10 @@ import org.slf4j.LoggerFactory;
 public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
-  /** The backoff for restarting a promotion is reset if the previous epoch lasted this long. */
+  /**
+   * If the previous epoch (leadership period) lasted at least this long, the delay before a
+   * restarted promotion returns to its initial value.
+   */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
   private final NodeConfig config;
@@ -192,9 +195,9 @@ public final class Promotion {
   }
 
   /**
-   * Checks whether this leader's first log entry (OPEN) has been applied, or has been superseded by
-   * another OPEN entry or a snapshot restore. Called after an OPEN entry, a command or a snapshot
-   * is applied.
+   * Continues the promotion if this leader's first log entry (OPEN) has been applied. Restarts the
+   * promotion if a different OPEN entry or a snapshot restore has superseded that entry. Called
+   * whenever an OPEN entry, an operator command or a snapshot is applied.
    */
   public void checkEpoch() {
     LeaderTerm now = leaderTerm;
@@ -217,8 +220,8 @@ public final class Promotion {
   }
 
   /**
-   * Returns whether this leader's epoch is still current, with no later OPEN entry or snapshot
-   * restore.
+   * Returns whether the given epoch (leadership period) is still the current one and belongs to
+   * this member. A later leader's first log entry or a snapshot restore ends an epoch.
    */
   private boolean isCurrentEpoch(long epoch) {
     return table.epoch() == epoch && config.name().equals(table.ingester());
@@ -242,8 +245,9 @@ public final class Promotion {
   }
 
   /**
-   * Ends the current epoch and, if this member still leads, starts a new promotion after a backoff.
-   * Typical causes are an earlier leader's late OPEN entry or a gap in the batch sequence.
+   * Stops acting as the leader and, if this member is still the Raft leader, starts the promotion
+   * again after a backoff. Typically an earlier leader's first log entry (OPEN) was committed late,
+   * or one of this leader's batches is missing from the log.
    */
   void restartPromotion(String why) {
     if (leaderTerm == null) {
@@ -391,8 +395,9 @@ public final class Promotion {
   }
 
   /**
-   * Returns whether the cluster services are ready, and starts them on the first call. They start
-   * in parallel with the sink writes, so that an unreachable Pound cannot block them.
+   * Returns whether the additional replicated services, such as file sets and datasets, are ready
+   * on this leader. The first call starts them. They start without waiting for the writes to Pound
+   * and the kernel, so that an unreachable Pound cannot block them.
    */
   private boolean areServicesReady(LeaderTerm now) {
     CompletableFuture<Void> begun = services;

@@ -28,13 +28,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles a balancer that holds the VIP while there is no quorum. It restores records from the
- * local replica, also after a failed write or a Pound restart. When the quorum returns and the VIP
- * is still here, the member requests leadership to replicate the sessions created meanwhile; the
- * newer record wins. No other member reports itself as ready until then.
+ * Keeps a balancer serving while it holds the VIP without a quorum, and replicates its new sessions
+ * afterwards.
  *
- * <p>A member that holds the VIP while the cluster is still empty is treated the same way. See
- * docs/internals/design/leadership.md. Confined to the node thread, except for the queries.
+ * <p>Without a quorum, the balancer writes its local replica to Pound and the kernel. It repeats
+ * that after a failed write or a Pound restart.
+ *
+ * <p>When the quorum returns and the balancer still holds the VIP, it requests leadership to
+ * replicate the sessions created meanwhile. In a conflict, the newer record wins. Until then, no
+ * other member reports itself as ready.
+ *
+ * <p>A member that holds the VIP while the cluster has no records also requests leadership. See
+ * docs/internals/design/leadership.md. Confined to the node thread, except for the getters.
  */
 public final class QuorumLossRecovery {
   private static final Set<Kind> ALL = EnumSet.allOf(Kind.class);
@@ -46,8 +51,8 @@ public final class QuorumLossRecovery {
   private static final int MIN_OUTAGE_ELECTION_TIMEOUTS = 4;
 
   /**
-   * How long the member keeps requesting leadership after the quorum returns. It then logs an error
-   * and gives up.
+   * A member that served clients without a quorum requests leadership when the quorum returns.
+   * After this long without success, it logs an error and gives up.
    */
   private static final Duration LEADERSHIP_REQUEST_TIMEOUT = Duration.ofMinutes(2);
 
@@ -80,9 +85,9 @@ public final class QuorumLossRecovery {
   private boolean servedBeforeCluster;
 
   /**
-   * Whether this host may have been serving clients since before the cluster held any records.
-   * Cleared permanently once this member replicates as the leader, sees another leader serve
-   * clients, or finishes a recovery.
+   * Whether this host may have served clients before the cluster was formed, and so may have
+   * sessions that no other member knows. Becomes false permanently when this member replicates as
+   * the leader, sees another leader serve clients, or stops requesting leadership.
    */
   private boolean mayPredateCluster = true;
 
@@ -144,8 +149,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Detects that this member holds the VIP while the cluster is empty, so that only this host knows
-   * its clients' sessions. Call before the member's status is first published.
+   * Marks this member as having unreplicated sessions if it holds the VIP while the cluster has no
+   * records. Only this host knows its clients' sessions in that case. Call before this member first
+   * publishes its status.
    */
   public void detectServingWhileClusterIsEmpty() {
     if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
@@ -204,9 +210,8 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Returns whether another member is the leader and receives the client traffic. In that case, a
-   * VIP that arrives here later is the result of a failover, and does not mean that this host
-   * served clients before the cluster was formed.
+   * Returns whether another member is the leader and receives the client traffic. If so, this host
+   * has no sessions from before the cluster was formed, even if it gets the VIP later.
    */
   private boolean isOtherLeaderServing(LogStatus status) {
     String leader = status.leader();
@@ -234,8 +239,8 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // Clear the flag that ends the recovery as soon as the cluster holds records, because sessions
-    // created without a quorum must be replicated in any case.
+    // Sessions created without a quorum must always be replicated. If servedBeforeCluster stayed
+    // true, this member would stop requesting leadership as soon as the cluster held any records.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.with(
@@ -247,8 +252,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Returns whether this leader has committed its local sessions. Waits two election timeouts after
-   * ingest starts, so that the sources can report their existing records first.
+   * Returns whether this leader has committed the sessions that it created without a quorum.
+   * Returns false for the first two election timeouts after replication starts, because Pound and
+   * the kernel need time to report their existing records.
    */
   private boolean areLocalSessionsCommitted(
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
@@ -290,8 +296,8 @@ public final class QuorumLossRecovery {
         && contents.isCaughtUp()
         && isLedByAnother(status)
         && quorumRestoredForNanos >= settleTime.toNanos()) {
-      // After a partition, two hosts may hold the VIP. keepalived has had time to resolve that,
-      // because the quorum has been back for the settle time.
+      // Two hosts may hold the VIP just after a partition heals. The quorum has been back long
+      // enough for keepalived to resolve that, so this member can safely request leadership.
       warning =
           WarningCatalogue.SERVED_ALONE.with(
               "This member served clients without a quorum. It is requesting leadership to"

@@ -32,10 +32,11 @@ final class VipHoldDown {
   private long moves;
 
   /**
-   * Creates a tracker that assumes the VIP is on another host.
+   * Creates a tracker that initially assumes that the VIP is on another host.
    *
-   * @param settle how long a newly arrived VIP must stay
-   * @param holdDown how long the VIP must stay if it left this host less than this time ago
+   * @param settle how long the VIP must normally stay on this host before leadership follows it
+   * @param holdDown the longer stay that is required if the VIP returns soon after leaving. A
+   *     return within this same duration counts as soon.
    */
   VipHoldDown(Duration settle, Duration holdDown) {
     this.settle = settle.toNanos();
@@ -44,7 +45,12 @@ final class VipHoldDown {
     this.window = (ten.compareTo(MIN_FLAP_WINDOW) > 0 ? ten : MIN_FLAP_WINDOW).toNanos();
   }
 
-  /** Records whether the VIP is on this host. An expected move does not count as flapping. */
+  /**
+   * Records whether the VIP is on this host.
+   *
+   * @param expected whether a change of leader explains the VIP's move; such a move does not count
+   *     as flapping
+   */
   void recordVipLocation(boolean isHere, boolean expected, long now) {
     while (!recentMoveTimes.isEmpty() && now - recentMoveTimes.getFirst() > window) {
       recentMoveTimes.removeFirst();

@@ -13,18 +13,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * After an unplanned election, transfers leadership to a healthy member that holds the VIP, so that
- * the VIP does not have to move. The holder is either the previous leader, which had only paused,
- * or the member that keepalived chose during the election.
+ * Lets a newly elected leader hand leadership to the healthy member that holds the VIP, so that an
+ * unplanned election does not move the VIP. That member is either the previous leader, which had
+ * only paused, or the member that keepalived chose during the election.
  *
- * <p>The new leader's promotion continues meanwhile, so a real crash is handled without delay.
- * During the wait, the new leader's VRRP priority is high enough to take a VIP that no host holds,
- * but too low to preempt a serving member. Confined to the node thread.
+ * <p>While the new leader waits for that member to respond, it keeps restoring its own sessions, so
+ * a real crash causes no extra delay. Its VRRP priority meanwhile is high enough to take a VIP that
+ * no host holds, but too low to preempt a serving member.
+ *
+ * <p>Confined to the node thread.
  */
 public final class VipHolderHandover {
   /**
-   * How long a new leader waits for the VIP holder to respond, counted from the election. By
-   * default, the election itself takes at least 0.4 s.
+   * How long after its election a new leader waits for the member that holds the VIP to respond.
+   * This comes on top of the election, which takes at least 0.4 s by default.
    */
   static final Duration WINDOW = Duration.ofMillis(1500);
 
@@ -39,8 +41,8 @@ public final class VipHolderHandover {
   private long transferTerm = -1;
 
   /**
-   * Whether the member that holds the VIP is reachable. A new leader waits for that member to
-   * report that it is a follower, and doubles this wait if the member is reachable.
+   * Whether the member that holds the VIP is reachable. If so, a new leader waits twice as long for
+   * that member to become available as a handover target.
    */
   private boolean holderReachable;
 
@@ -78,8 +80,9 @@ public final class VipHolderHandover {
     }
     String holder = successors.vipHolder(own).orElse(null);
     holderReachable = holder != null;
-    // Hand over only to a holder that reports FOLLOWER or DRAINING. A crashed or paused former
-    // leader still shows a leader state in its last status message.
+    // Hand over only if the VIP holder reports that it is a follower or is stepping down
+    // (DRAINING). This excludes a crashed or paused former leader, whose last status message still
+    // shows it as leading.
     NodeState state = holder == null ? null : members.state(holder);
     if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
       log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);

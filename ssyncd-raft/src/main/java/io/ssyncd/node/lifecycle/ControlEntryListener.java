@@ -8,8 +8,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notifies the node thread when an OPEN entry, an operator command or a snapshot restore has been
- * applied. Called on the thread that applies log entries.
+ * Runs a callback on the node thread after a log entry that can change leadership or the set of
+ * replicated farms. Such entries are a new leader's first entry (OPEN), operator commands and
+ * snapshot restores. The listener itself is called on the thread that applies log entries.
  */
 final class ControlEntryListener implements TableListener {
   private final NodeLoop loop;
@@ -39,7 +40,10 @@ final class ControlEntryListener implements TableListener {
     scheduleCallback();
   }
 
-  /** Schedules at most one callback at a time, because a restart replays the whole log. */
+  /**
+   * Schedules the callback unless it is already scheduled. Otherwise the replay of the whole log
+   * after a restart would queue one callback per entry.
+   */
   private void scheduleCallback() {
     if (callbackScheduled.compareAndSet(false, true)) {
       loop.execute(

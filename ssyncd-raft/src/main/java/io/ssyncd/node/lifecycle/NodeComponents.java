@@ -392,8 +392,9 @@ public final class NodeComponents {
     return !config.promotion().following().leadership();
   }
 
-  // The following methods are passed to constructors as callbacks. Each delegates to a component
-  // that is created later, which breaks a cycle between the constructors.
+  // The following methods are callbacks that are passed to the components' constructors. Each
+  // method forwards to a component that does not exist yet at that time. This indirection resolves
+  // circular dependencies between the components.
 
   private Readiness vipReadiness() {
     return vipMonitor.readiness(track.writtenValue()).worseOf(track.readiness());

@@ -164,8 +164,8 @@ public final class NodeEventDispatcher {
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onStateChanged() {
     if (components.promotion.isLeader()) {
-      // Record this member as the last leader on every state change, because the periodic check
-      // could miss a short term.
+      // Remember immediately that this member was the leader, because the periodic leader check
+      // could miss a very short term.
       lastLeader = components.config.name();
     }
     components.changes.notifyIfStateChanged();
@@ -176,8 +176,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Rechecks the epoch and the set of replicated farms after an OPEN entry, a command or a snapshot
-   * was applied.
+   * Checks whether this member's promotion has advanced or been superseded, and whether an operator
+   * has started or stopped the replication of a farm. Called after a leader's first log entry
+   * (OPEN), an operator command or a snapshot is applied.
    */
   private void onControlEntryApplied() {
     components.promotion.checkEpoch();
@@ -266,8 +267,9 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     copyConfigDigestsFromLeader();
-    // Publish the readiness immediately after computing it, because the delay before an automatic
-    // handover assumes that status messages are current when sent.
+    // Compute the readiness immediately before publishing it. A leader with a fault waits only
+    // briefly for the other members to report the same fault, so their reports must not be
+    // outdated.
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(

@@ -81,8 +81,8 @@ public final class NodeShutdown {
         isLeader()
             ? components.raft.transfer(successor.get())
             : CompletableFuture.completedFuture(null);
-    // If this member still leads after the transfer, the transfer failed or the successor handed
-    // leadership back.
+    // Stop waiting if no successor is left, or if this member still leads after the transfer. The
+    // latter means that the transfer failed or the successor handed leadership back.
     BooleanSupplier failed =
         () ->
             (transfer.isDone() && isLeader())

@@ -13,19 +13,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves the VIP away from a member whose node thread is stuck. That thread drives the heartbeat
- * file, which keepalived checks. The Raft threads would keep such a member the leader, so the watch
- * thread also hands leadership over and lowers the track value.
+ * Detects that this member's main thread (the node thread) is stuck, and moves the VIP away.
  *
- * <p>The watch thread counts its own checks instead of measuring time. A pause of the whole process
- * therefore does not count as a stall; Raft's election timeout covers that case.
+ * <p>A stuck node thread stops updating the heartbeat file that keepalived checks. The member would
+ * still remain the leader, because Raft runs on other threads. A separate watchdog thread therefore
+ * transfers leadership and lowers the value in keepalived's track file.
+ *
+ * <p>The watchdog counts missed heartbeats instead of measuring time, so a pause of the whole
+ * process does not count as a stall. Raft's election timeout covers that case.
  */
 final class StallWatch {
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
   /**
-   * The minimum number of missed heartbeats (1.5 s) that counts as a stall. A pause of one second
-   * must not move the VIP.
+   * The node thread counts as stalled only after it has missed at least this many heartbeats, which
+   * takes 1.5 s. The threshold ensures that a pause of one second does not move the VIP.
    */
   private static final int MIN_MISSED = 6;
 
@@ -48,8 +50,8 @@ final class StallWatch {
    */
   private final AtomicBoolean writeQueued = new AtomicBoolean();
 
-  // Whether the node thread is stalled. Only the thread that checks for stalls accesses this field
-  // and the next one.
+  // Whether the node thread is stalled. Only the watchdog thread accesses stalled and
+  // nextTransferNanos.
   private boolean stalled;
   private long nextTransferNanos = System.nanoTime();
 
@@ -120,8 +122,8 @@ final class StallWatch {
   }
 
   /**
-   * Returns whether a member could serve more clients than this stalled leader, which counts as a
-   * total outage.
+   * Returns whether the given member could serve more clients than this leader. This leader is
+   * treated as serving no clients, because its main thread is stuck.
    */
   private boolean canServeMoreThanStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");

@@ -28,10 +28,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This member's view of the cluster members, based on their latest status messages. A member's lag
- * is measured against the local commit index at the earliest time when its message may have been
- * sent. Only the last {@value #SAMPLES} samples of the commit index are kept, which caps the
- * reported lag time. Thread-safe.
+ * This member's view of all cluster members, based on their latest status messages. Thread-safe.
+ *
+ * <p>A status message may already be old when it is read. To measure a member's lag, its reported
+ * applied index is therefore compared with an earlier sample of the local commit index. Only
+ * {@value #SAMPLES} samples are kept, which limits the longest lag that can be reported.
  */
 public final class ClusterMemberView {
   /**
@@ -195,9 +196,9 @@ public final class ClusterMemberView {
     for (MemberInfo known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
         MemberReadiness its = known.name().equals(self) ? own : readinessIncludingLag(known);
-        // Report a network fault only once. A member's connectivity problem is hidden if some
-        // member is already shown as unreachable, or if the local member reports a connectivity
-        // problem of its own.
+        // Avoid showing one network fault several times. Hide a member's report of lost
+        // connectivity if the status already shows an unreachable member, or if this member reports
+        // lost connectivity itself.
         boolean explained =
             !allReachable || (reportsConnectivityOutage(own) && !known.name().equals(self));
         boolean repeats = explained && reportsConnectivityOutage(its);
@@ -244,12 +245,12 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Checks whether this host needs an {@linkplain io.ssyncd.node.Endpoint#optionalParts optional
-   * setup feature}, such as a source NAT rule. The feature is needed if the leader has it, or if
-   * all other reachable balancers have it. A feature on only one of two standbys therefore does not
-   * make the leader unready.
+   * Determines whether this host needs an {@linkplain io.ssyncd.node.Endpoint#optionalParts
+   * optional setup feature}, such as a source NAT rule, because its peers have it. This host needs
+   * the feature if the leader has it, or if all other reachable balancers have it. For example, a
+   * leader does not need a feature that only one of its two standbys has.
    *
-   * @return another member that has the feature, or empty if this host does not need the feature
+   * @return a peer that has the feature, or empty if this host does not need the feature
    */
   public Optional<String> findMemberThatMakesFeatureRequired(String part) {
     List<MemberInfo> others =
@@ -425,10 +426,11 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns a member's replication lag in milliseconds: the age of the oldest committed entry that
-   * the member has not applied, minus the allowed reporting delay.
+   * Returns a member's replication lag in milliseconds, which is the age of the oldest committed
+   * entry that the member has not applied.
    *
    * @param applied the last log index that the member has applied
+   * @param allowed how old the member's status message may be; this time is subtracted from the lag
    */
   private synchronized long lagMs(long applied, Duration allowed) {
     long now = System.nanoTime();

@@ -63,16 +63,19 @@ public final class DigestChecker {
     this.interval = interval;
   }
 
-  /** Returns this member's digest at the newest marker entry, or null if there is none. */
+  /**
+   * Returns the digest of this member's replicated state at the newest log entry that requested a
+   * digest, or null if there is no such entry.
+   */
   public MemberStatusMessage.@Nullable StateDigest ownDigest() {
     List<TableMark> marks = table.marks();
     if (marks.isEmpty()) {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // The digests of the individual farms, tables and maps are kept only for the last marker entry
-    // (a log entry that requests a digest). They are unavailable if that entry was loaded from a
-    // snapshot, or if a newer marker entry has just been applied.
+    // Add the digests of the individual farms, tables and maps if they are available. They are kept
+    // only for the latest log entry that requested a digest. They are missing if that entry came
+    // from a snapshot, or if a newer such entry has just been applied.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table
             .marked()
@@ -114,8 +117,8 @@ public final class DigestChecker {
   }
 
   /**
-   * Updates the comparison and, on the leader, proposes a marker entry when one is due. Call
-   * several times a second.
+   * Compares the digests that the members last reported. On the leader, also periodically proposes
+   * a log entry that makes all members compute a new digest. Call several times a second.
    */
   public void tick(boolean leads) {
     DigestReport report = refreshReport();
@@ -141,8 +144,9 @@ public final class DigestChecker {
   }
 
   /**
-   * Updates the comparison. A detected difference is kept until the diverged members are compared
-   * again, because members briefly report different indexes after each marker entry.
+   * Compares the digests that the members last reported. An earlier mismatch stays in the report
+   * until the affected members have been compared again. Otherwise the mismatch would briefly
+   * disappear whenever those members report digests of different log indexes.
    */
   private DigestReport refreshReport() {
     DigestReport before = latestReport;
@@ -173,7 +177,10 @@ public final class DigestChecker {
     return marks.isEmpty() || !marks.get(marks.size() - 1).digest().equals(table.digest());
   }
 
-  /** Proposes a marker entry and returns its log index. */
+  /**
+   * Proposes a log entry that makes every member compute the digest of its state, and returns the
+   * entry's index.
+   */
   private CompletableFuture<Long> proposeMark() {
     return proposer
         .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandTimeout())

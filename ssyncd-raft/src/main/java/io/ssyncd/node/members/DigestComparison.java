@@ -142,8 +142,9 @@ final class DigestComparison {
   }
 
   /**
-   * Returns a member's digest for a farm, table or map, or null if it was not reported. A complete
-   * report omits only empty ones.
+   * Returns the digest that a member reported for one farm, table or map. If the member omitted it
+   * from an otherwise complete report, returns the digest of an empty table. Returns null if the
+   * digest is missing from an incomplete report.
    */
   private static MarkedScopes.@Nullable Marked of(ReportedDigest each, Scope scope) {
     MemberStatusMessage.StateDigest mark = requireDigest(each);

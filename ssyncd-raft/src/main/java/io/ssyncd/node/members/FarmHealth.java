@@ -9,11 +9,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * A member's problems in the format of release 1.0.0. Every member status message carries this
+ * A member's problems in the format of ssyncd 1.0.0. Every member status message carries this
  * format in addition to {@link MemberReadiness}, so that a rolling upgrade works.
  *
- * @param problems the problems by farm name; other subjects contain a slash, which no farm name
- *     does
+ * @param problems the problems, keyed by farm name. Problems that concern something else, such as
+ *     the VIP, have a key with a slash, which no farm name contains.
  */
 public record FarmHealth(SortedMap<String, Problem> problems) {
 

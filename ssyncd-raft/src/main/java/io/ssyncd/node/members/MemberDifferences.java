@@ -21,8 +21,8 @@ public final class MemberDifferences {
   /** Returns a warning that lists each difference in membership, or empty if there is none. */
   public static Optional<Warning> warning(LogConfig config, List<LogMember> members) {
     if (config.pairing().isPresent()) {
-      // Pair mode has no configured member list, so the comparison below applies only to
-      // configuration files.
+      // A daemon that runs in pair mode has no member list in a configuration file, so there is
+      // nothing to compare.
       return Optional.empty();
     }
     SortedMap<String, LogMember> actualMembers = new TreeMap<>();

@@ -63,8 +63,8 @@ public final class MemberStatusCodec {
   private static final int RELEASE = 17;
 
   /**
-   * The maximum total size of the per-farm state digests, which leaves space for the configuration
-   * digests.
+   * The maximum number of bytes in a status message for the digests of each farm's, table's and
+   * map's records. The limit leaves space for the digests of the farms' configurations.
    */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 

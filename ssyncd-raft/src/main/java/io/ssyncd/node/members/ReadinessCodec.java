@@ -24,7 +24,10 @@ final class ReadinessCodec {
   /** The maximum size of the readiness field within a member status message. */
   static final int MAX_BYTES = 3 * 1024;
 
-  /** The name of a summary entry that replaces the problems which did not fit into the message. */
+  /**
+   * The name under which problems are summarised in one entry when they do not all fit into the
+   * member status message.
+   */
   static final String OVERFLOW = "other subjects";
 
   private static final int MAX_TEXT_BYTES = 255;

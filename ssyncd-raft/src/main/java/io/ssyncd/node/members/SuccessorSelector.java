@@ -102,8 +102,9 @@ public final class SuccessorSelector {
   }
 
   /**
-   * Returns the other member that holds the VIP. If the VIP follows the leader, a holder that is
-   * less ready than this member is left out, because it would hand leadership back.
+   * Returns the other member that holds the VIP, if it could take over leadership. Returns empty if
+   * the VIP is configured to follow the leader and that member is less ready than this one, because
+   * that member would hand leadership straight back.
    */
   public Optional<String> vipHolder(MemberReadiness own) {
     return candidates()

@@ -16,27 +16,31 @@ import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
- * Holds back log entry formats that older releases cannot read during a rolling upgrade. A format
- * is allowed once every member has reported support, or if the replicated state already uses it. It
- * then stays allowed for the rest of the epoch. Thread-safe.
+ * Prevents the leader from proposing log entries that members on an older release cannot read
+ * during a rolling upgrade. An entry format is allowed once every member has reported support for
+ * it, or if the replicated state already uses it. The format then stays allowed until a new
+ * leadership period (epoch) starts. Thread-safe.
  */
 public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
-   * The format code for Pound sessions that identify their service by a label (a stable ID) instead
-   * of by its position in pound.cfg. This code is not written to log entry headers, because an
-   * older release can still decode such an entry, although it takes the label for a position.
-   * {@link EntryCodec} defines the other format codes.
+   * The format code for Pound sessions that identify their service by a stable ID (a label) instead
+   * of by its position in pound.cfg.
+   *
+   * <p>Unlike the other format codes, which {@link EntryCodec} defines, this code does not appear
+   * in log entry headers. An older release can still decode such an entry, but mistakes the label
+   * for a position.
    */
   public static final int LABELS = 1;
 
   /**
-   * A member that has not reported for this long after the daemon started is listed as blocking an
-   * upgrade.
+   * How long after startup the status output waits before it lists a member that has sent no status
+   * message as blocking an upgrade.
    */
   public static final Duration UNREACHABLE_GRACE_PERIOD = Duration.ofMinutes(5);
 
   /**
-   * How long a negative result is cached, because an import repeats the check for every session.
+   * How long the result "some member does not support this format" is cached. Without the cache, a
+   * bulk import would repeat the check for every session.
    */
   private static final Duration RECHECK_INTERVAL = Duration.ofMillis(200);
 
@@ -48,8 +52,8 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   private long epoch = -1;
 
   /**
-   * The cached result of checking whether all members support a format, valid within the current
-   * epoch.
+   * The cached answer to whether log entries of one format may be proposed. Discarded when a new
+   * leadership period (epoch) starts.
    */
   private record CachedCheck(boolean open, long atNanos) {}
 
@@ -105,8 +109,9 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   }
 
   /**
-   * Returns whether the replicated state already uses a log entry format. For the format with
-   * service labels (stable IDs), the check scans all sessions, so it runs at most once per epoch.
+   * Returns whether the replicated state already contains data in the given log entry format.
+   * Checking for {@link #LABELS} scans all sessions, so the caller does that at most once per
+   * leadership period (epoch).
    */
   private boolean isFormatInReplicatedState(int formatCode) {
     return formatCode == LABELS
@@ -142,14 +147,18 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   }
 
   /**
-   * Returns the members that prevent the use of a new log entry format, for the status output.
-   * Members on an older release are always listed.
+   * Returns the members that prevent the use of a new log entry format, for the status output. The
+   * result contains:
    *
-   * <p>Once the leader has tried to use a format, it also lists the members that have sent no
-   * status message. For the format with service labels (stable IDs), it lists them only after
-   * {@link #UNREACHABLE_GRACE_PERIOD}, because the sessions are still replicated in the meantime.
+   * <ul>
+   *   <li>Members that run an older release.
+   *   <li>Members that have sent no status message, but only on a leader that has tried to use the
+   *       new format. For {@link #LABELS}, these members are listed only after {@link
+   *       #UNREACHABLE_GRACE_PERIOD}, because sessions are still replicated in the meantime.
+   * </ul>
    *
-   * <p>Cluster services, such as file sets, report their own version mismatches.
+   * <p>Formats of additional services, such as file sets, are not checked, because those services
+   * report their own version mismatches.
    */
   public List<String> membersBlockingUpgrade(boolean leads, long nowNanos) {
     boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();

@@ -84,18 +84,19 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   }
 
   /**
-   * Moves newly collected records to the queue for the leader if they were used while this host
-   * held the VIP, and discards expired or outdated records.
+   * Selects the newly collected records to forward to the leader. A record qualifies if a client
+   * used it while this host held the VIP. Records that are no newer than the replicated version, or
+   * that have waited too long, are discarded.
    *
    * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
    *     the VIP or the VIP's location is unknown
-   * @return whether some records are still held back until the VIP is detected on this host
+   * @return whether some records are still waiting for the VIP to be detected on this host
    */
   boolean moveEligibleRecordsToPending(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
-    // Forward xt_recent and nftables records even if this host does not hold the VIP, because NAT
-    // rules keep serving clients that have a stale ARP entry. These records stop arriving soon
-    // after the VIP has left, because polling of the kernel tables then ends.
+    // Always forward xt_recent and nftables records. NAT rules keep serving clients with a stale
+    // ARP entry after the VIP has left, so these records belong to real clients. Polling of the
+    // kernel tables stops soon after the VIP has left, which ends this forwarding.
     boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();

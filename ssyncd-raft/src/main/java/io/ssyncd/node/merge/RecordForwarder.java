@@ -75,8 +75,9 @@ final class RecordForwarder {
   }
 
   /**
-   * Sends the next request if one is due. After a leader change, sends immediately instead of
-   * waiting for the previous request to time out.
+   * Sends the next batch of queued records to the given leader, unless a request is in flight or a
+   * retry delay is running. If the leader has changed, sends immediately instead of waiting for the
+   * previous request to time out.
    */
   void send(String to) {
     if (!to.equals(leader)) {

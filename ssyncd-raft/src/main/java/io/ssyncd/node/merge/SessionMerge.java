@@ -34,12 +34,18 @@ import org.jspecify.annotations.Nullable;
  * also merges the records forwarded by all members, including itself.
  */
 public final class SessionMerge implements StatusPart, TableListener {
-  /** The value used as the time since the VIP left if this host has never held it. */
+  /**
+   * A very long duration that stands for the time since this host last held the VIP, if the host
+   * has never held it.
+   */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
 
-  /** The polling interval while records wait for the VIP to be detected or for a leader. */
+  /**
+   * How often forwarding is retried while records are waiting, either for this host to detect that
+   * it holds the VIP or for a leader to be elected.
+   */
   private static final Duration RECHECK = Duration.ofMillis(20);
 
   /**
@@ -171,9 +177,10 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   /**
-   * Removes records from the forwarding queues when a committed batch contains the same or a newer
-   * version, as a deposed leader's last batch may. Forwarding such a record could undo a later
-   * deletion.
+   * Removes a record from the forwarding queues if a committed batch already contains the same or a
+   * newer version. This happens when a deposed leader has queued its unconfirmed changes for
+   * forwarding, and its last batch commits after all. Forwarding the record again could undo a
+   * later deletion.
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
@@ -196,8 +203,9 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   /**
-   * Wakes the sender for a new record. If the VIP is not known to be here, polls for it first,
-   * because client traffic is often the first sign of its arrival.
+   * Triggers forwarding after a source has queued a record. If this host does not appear to hold
+   * the VIP, checks the VIP's location first, because client traffic is often the first sign that
+   * the VIP has arrived.
    */
   private void onRecordCollected() {
     if (vipMonitor.vip().mayBeHere()) {

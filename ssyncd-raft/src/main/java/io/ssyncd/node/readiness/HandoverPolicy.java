@@ -24,9 +24,10 @@ public final class HandoverPolicy {
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The longest pause between two handovers. Leadership also counts as stable after this time: the
-   * leader then forgets which problems disappeared when it stepped down earlier, unless they have
-   * returned.
+   * The longest pause between two handovers.
+   *
+   * <p>A member that has led for this long also resets its counts of problems that appeared only
+   * while it was the leader. The count of a problem that is currently present is kept.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 

@@ -209,8 +209,8 @@ public final class ReadinessMonitor {
    * leader's proxy or kernel.
    */
   private Readiness forwardedSessionsReadiness(long nowNanos) {
-    // A leader that runs ssyncd 1.0.0 accepts no forwarded sessions, so pending ones are not
-    // reported as a problem.
+    // A leader that runs ssyncd 1.0.0 never accepts sessions from standbys. With such a leader,
+    // sessions that wait to be forwarded do not count as a readiness problem.
     boolean leaderMerges =
         inputs
             .members()

@@ -115,12 +115,12 @@ public final class TrackPolicy {
   }
 
   /**
-   * Lowers the track file value of a member that has readiness problems. A leader with problems
-   * normally gets {@link TrackFile#DEGRADED}, which is still above all followers, so the best
-   * member gets the VIP even if no member is ready.
+   * Lowers the track file value, and thus the VRRP priority, of a member that has readiness
+   * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That value is still
+   * above every follower's, so the best member gets the VIP even if no member is ready.
    *
    * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
-   *     member. Such a leader does not take the VIP before the promotion deadline.
+   *     member. Such a leader does not take the VIP until {@code promotion.deadline} has passed.
    */
   TrackValue adjustForReadiness(
       TrackValue now,
@@ -140,8 +140,8 @@ public final class TrackPolicy {
               ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
-    // With promotion.gate = strict, keepalived on the followers is in FAULT state, so lowering this
-    // member's track file value further could not move the VIP to a follower.
+    // Do not lower the value further if the setting promotion.gate is strict. That setting keeps
+    // keepalived on all followers in FAULT state, so no follower could take the VIP anyway.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }

@@ -181,9 +181,9 @@ public final class TrackUpdater {
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // Before reporting READY (100), which guarantees that no records are missing, check for
-      // records that were rejected during a write. The member's readiness does not reflect records
-      // rejected by a full kernel table, or by a plug-in that has no readiness check.
+      // The value READY (100) promises that no records are missing on this host, so check whether
+      // the last writes had records rejected. The readiness checks above miss rejections by a full
+      // kernel table, or by a plug-in that has no readiness check.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -264,8 +264,9 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether this host may hold the VIP and has a track file value high enough to keep it.
-   * Unlike {@link #isHoldingVip}, the result can also be true during an election.
+   * Returns whether this host has a VRRP priority high enough to keep the VIP, and is not known to
+   * lack the VIP. The result can also be true during an election, whereas {@link #isHoldingVip}
+   * covers only a former leader that waits for its successor.
    */
   public boolean claimsVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vip().mayBeHere();

@@ -5,9 +5,10 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how long a member that stops leading keeps the VIP. Without this hold, its priority would
- * fall to that of the other followers before the new leader's rises. keepalived would then move the
- * VIP to a third member or, with the strict gate, remove it everywhere. Used on the node's thread.
+ * Decides how long a former leader keeps its high VRRP priority, and thus the VIP, after stepping
+ * down. Without this delay, its priority would drop before the new leader's priority rises.
+ * keepalived would then move the VIP to a third member or, with {@code promotion.gate = strict},
+ * remove it from all hosts. Confined to the node thread.
  */
 final class VipHold {
   /**

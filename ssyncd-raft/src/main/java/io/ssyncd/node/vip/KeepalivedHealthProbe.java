@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeepalivedHealthProbe {
   /**
-   * A VRRP socket with this many unread bytes may be full, so keepalived counts as hung even if the
-   * queue no longer grows.
+   * keepalived normally counts as hung when the unread data on its VRRP socket keeps growing. A
+   * full socket buffer cannot grow, so this many unread bytes also count as a hang.
    */
   private static final long LONG_QUEUE_BYTES = 64 * 1024;
 
@@ -71,9 +71,10 @@ final class KeepalivedHealthProbe {
   }
 
   /**
-   * Detects a hung keepalived from its growing VRRP receive queue, which it normally reads
-   * immediately, even in FAULT. A short, constant queue is harmless: a packet that reaches
-   * keepalived's sending socket before its filter is attached stays there forever.
+   * Detects a hung keepalived. A healthy keepalived reads VRRP packets immediately, even in FAULT,
+   * so a growing receive queue means that it hangs. A short queue of constant size is harmless. It
+   * occurs when a packet reaches keepalived's sending socket before the socket's filter is
+   * attached, and is then never read.
    */
   private void detectHangFromQueueSize(long unreadBytes) {
     boolean grew = lastUnreadBytes > 0 && unreadBytes > lastUnreadBytes;

@@ -97,8 +97,8 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   /**
-   * Returns whether keepalived is in FAULT for a reason other than the track file; see {@link
-   * VipRefusalDetector#isFaulted}. Call on the node thread.
+   * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
+   * ssyncd's track file. Call only on the node's event loop thread.
    */
   public boolean isFaulted() {
     return refusal.isFaulted();

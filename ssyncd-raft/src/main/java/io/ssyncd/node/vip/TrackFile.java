@@ -15,26 +15,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file whose number keepalived adds to this host's VRRP priority. The file is replaced by
- * rename, because keepalived reads an empty file as 0. It is rewritten periodically, because
- * keepalived's {@code overwrite} option resets it at every start (keepalived 2.2.7). If a lower
- * value cannot be written, for example on a full disk, the file is deleted, so that keepalived
- * reads 0 instead of an outdated 100.
+ * Writes keepalived's track file, which holds a number that keepalived adds to this host's VRRP
+ * priority.
  *
- * <p>Writes may block, so they must not run on the node thread. Thread-safe.
+ * <p>The file is replaced by rename, because keepalived reads an empty file as 0. The file is also
+ * rewritten periodically, because the {@code overwrite} option of keepalived 2.2.7 resets it at
+ * every start. If a lower value cannot be written, for example on a full disk, the file is deleted.
+ * keepalived then reads 0 instead of an outdated 100.
+ *
+ * <p>Writes may block, so they must not run on the node's event loop thread. Thread-safe.
  */
 public final class TrackFile {
   /** The track value of a leader that has a quorum and has restored all records. */
   public static final int READY = 100;
 
   /**
-   * The track value of a member that can serve clients, but cannot guarantee all sticky sessions.
+   * The VRRP priority bonus of a member that can serve clients, but may lack some sticky sessions.
    */
   public static final int DEGRADED = 50;
 
   /**
-   * The track value of a newly elected leader, which takes over an abandoned VIP but preempts no
-   * serving member.
+   * The VRRP priority bonus of a newly elected leader. The bonus is high enough to take a VIP that
+   * no host holds, but too low to preempt a member that is serving clients.
    */
   public static final int STANDING_BY = 25;
 
@@ -42,8 +44,8 @@ public final class TrackFile {
   public static final int NOT_READY = 0;
 
   /**
-   * The track value of a member that could serve, although another would lose fewer sessions or
-   * take over sooner.
+   * The VRRP priority adjustment of a member that could serve clients, but is a worse failover
+   * target than another member. The other member would lose fewer sessions or take over sooner.
    */
   public static final int BEHIND = -25;
 
@@ -71,14 +73,15 @@ public final class TrackFile {
   private volatile @Nullable Long writingSince;
 
   /**
-   * The value last written to the file with the suffix {@code .stopped}, which holds the track
-   * value that applies after the daemon exits.
+   * The number last written to the track file's companion file, whose name ends in {@code
+   * .stopped}. The companion file holds the VRRP priority adjustment that applies after the daemon
+   * exits.
    */
   private int stoppedFileValue = Integer.MAX_VALUE;
 
   /**
-   * The value that keepalived currently reads. Initially the maximum, because an earlier process
-   * may have left any value.
+   * The number last written to keepalived's track file. It starts at the maximum, because an
+   * earlier ssyncd process may have left any value in the file.
    */
   private int lastWrittenValue = Integer.MAX_VALUE;
 
@@ -147,9 +150,10 @@ public final class TrackFile {
       NumberFile.replace(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
-        // The file was deleted after a failed write and has just been re-created. Write it once
-        // more before clearing the warning: on a full disk, the block freed by the deletion is
-        // enough to create the file, but not to replace it.
+        // The track file was deleted after a failed write and has just been re-created. That does
+        // not prove that a full disk has recovered, because the new file may have reused the
+        // deleted file's block. Replacing the file needs a second block, so write again before
+        // clearing the warning.
         NumberFile.replace(file, value);
       }
       warning = null;

@@ -4,9 +4,10 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether keepalived would keep the VIP off this host regardless of the track file. Each
- * cause must persist for a while, so that a reload or a busy keepalived does not move leadership.
- * Used on the node's thread.
+ * Detects problems that keep the VIP off this host whatever ssyncd writes to the track file, such
+ * as a stopped keepalived. A problem is reported only after it has persisted for a while, so that a
+ * keepalived reload or a busy keepalived does not cause a leadership transfer. Use only on the
+ * node's event loop thread.
  */
 final class VipRefusalDetector {
   static final String NOT_RUNNING = "keepalived is not running";
@@ -28,9 +29,9 @@ final class VipRefusalDetector {
   static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
 
   /**
-   * How long an observed VRRP priority of 1 is remembered. ssyncd reacts to that priority by
-   * writing -50 to the track file. With a base priority of 51 or less, that value itself yields
-   * priority 1, which hides whether keepalived's failed check has recovered.
+   * How long ssyncd assumes that a keepalived check is still failing after the VRRP priority
+   * dropped to 1. ssyncd reacts to that drop by writing -50 to the track file. If the base priority
+   * is 51 or less, the -50 alone keeps the priority at 1, so ssyncd cannot see the check recover.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 
@@ -43,8 +44,10 @@ final class VipRefusalDetector {
   private boolean faulted;
 
   /**
-   * @param usesPriority whether VRRP priority 1 counts as unable to take the VIP; true if the VIP
-   *     follows the leader
+   * Creates a detector.
+   *
+   * @param usesPriority whether a host with VRRP priority 1 counts as unable to take the VIP; true
+   *     if the VIP is configured to follow the Raft leader
    */
   VipRefusalDetector(VrrpStateTracker states, boolean usesPriority) {
     this.states = states;
@@ -54,8 +57,9 @@ final class VipRefusalDetector {
   /**
    * Returns why this host cannot get the VIP, or null if no problem is known.
    *
-   * @param trackValue the value in the track file
-   * @param obstacle the result of {@link KeepalivedHealthProbe}
+   * @param trackValue the number that ssyncd wrote to keepalived's track file
+   * @param obstacle the problem that {@link KeepalivedHealthProbe} found, such as a hung
+   *     keepalived, or null
    */
   @Nullable String evaluateRefusalReason(int trackValue, @Nullable String obstacle, long nowNanos) {
     String stopped = states.areAllIn(VrrpState.STOP) ? NOT_RUNNING : null;
@@ -80,8 +84,9 @@ final class VipRefusalDetector {
   }
 
   /**
-   * Returns whether keepalived is in FAULT for a reason other than the track file. The track file
-   * must then not force FAULT too, or keepalived could never report its recovery.
+   * Returns whether keepalived is in the VRRP state FAULT for a reason other than ssyncd's track
+   * file. While this is true, ssyncd must not also force FAULT through the track file. Otherwise
+   * keepalived would stay in FAULT, and ssyncd could not see the original fault end.
    */
   boolean isFaulted() {
     return faulted;

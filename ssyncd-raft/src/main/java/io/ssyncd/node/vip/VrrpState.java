@@ -26,8 +26,8 @@ enum VrrpState {
   /** The priority of a master changed. Reported only with {@code vrrp_notify_priority_changes}. */
   MASTER_PRIORITY,
   /**
-   * The instance's priority changed. This does not imply BACKUP, because before keepalived 2.4.0 a
-   * reload also reports it for a master.
+   * keepalived reports that the VRRP instance's priority changed. Despite the name, the instance
+   * may be master: before keepalived 2.4.0, a reload also sends this event for a master.
    */
   BACKUP_PRIORITY;
 

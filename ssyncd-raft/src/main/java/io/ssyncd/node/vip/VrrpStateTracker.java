@@ -16,13 +16,19 @@ import org.slf4j.LoggerFactory;
 /**
  * Tracks the last state that keepalived reported for each monitored VRRP instance. Thread-safe.
  *
- * <p>keepalived 2.2.7 behaves as follows. A reload reports a removed instance as FAULT or DELETED.
- * A shutdown reports STOP for every instance, and a new process reports all its instances, so the
- * first other line after a STOP discards all earlier states. A re-created FIFO proves nothing,
- * because a reload also re-creates it without reporting an unchanged master.
+ * <p>The tracker relies on this behaviour of keepalived 2.2.7:
  *
- * <p>If keepalived is killed and restarts with other instances, the old states remain. Set {@code
- * promotion.vip} to use the kernel's addresses instead.
+ * <ul>
+ *   <li>A reload reports a removed instance as FAULT or DELETED.
+ *   <li>A shutdown reports STOP for every instance, and a new process reports all its instances.
+ *       The tracker therefore discards all earlier states when a STOP is followed by a different
+ *       state.
+ *   <li>A reload re-creates the notify FIFO without reporting an unchanged master again. The
+ *       tracker therefore keeps its states when the FIFO is re-created.
+ * </ul>
+ *
+ * <p>If keepalived is killed and restarts with different instances, the old states remain. Set
+ * {@code promotion.vip} to detect the VIP from the host's IP addresses instead.
  */
 final class VrrpStateTracker {
   /** The maximum number of tracked instances. VRRP allows 255 router IDs per network. */

@@ -7,8 +7,8 @@ import java.util.Map;
 /** Keeps client data out of the status page and the support archive. */
 public final class Redaction {
   /**
-   * Marks the rest of a log line as private. The marker must never change, because later releases
-   * must still redact logs that this release wrote.
+   * The prefix that marks the rest of a log line as private. The prefix must never change, because
+   * later releases must still redact logs that this release wrote.
    */
   private static final String MARKER = "[private] ";
 
@@ -46,8 +46,8 @@ public final class Redaction {
     }
     String title = entry == null ? "A plug-in reports a problem" : entry.title();
     Map<String, String> shown = new LinkedHashMap<>(fields);
-    // The subject "cluster" would add nothing to the displayed title, so that subject is kept only
-    // in the structured fields.
+    // Leave the subject out of the displayed text if it is just "cluster", which tells the reader
+    // nothing. The warning's structured fields keep the subject.
     shown.remove(WarningField.SUBJECT.key(), "cluster");
     String where = shown.isEmpty() ? "" : " (" + String.join(", ", shown.values()) + ")";
     return new Warning(

@@ -4,7 +4,10 @@ import java.util.Locale;
 
 /** How a warning affects the exit code of {@code status} and {@code health}. */
 public enum Severity {
-  /** The warning affects neither the service nor the exit code. */
+  /**
+   * The warning is informational. It does not affect replication or the exit code of {@code
+   * ssyncdctl status}.
+   */
   NOTICE,
   /** The warning makes {@code ssyncdctl status} exit with at least 1. */
   DEGRADED,
@@ -19,7 +22,7 @@ public enum Severity {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Returns whether a member with such a warning is unhealthy. */
+  /** Returns whether a warning of this severity makes the member count as unhealthy. */
   public boolean isUnhealthy() {
     return this != NOTICE;
   }

@@ -24,8 +24,8 @@ import java.util.Optional;
  * text is private.
  */
 @SuppressWarnings(
-    // The ImmutableEnumChecker warning is suppressed because the field list is an immutable
-    // List.of.
+    // Error Prone cannot tell that the enum's list of warning fields is immutable, so suppress its
+    // check.
     "ImmutableEnumChecker")
 public enum WarningCatalogue {
   NO_QUORUM(
@@ -1395,13 +1395,19 @@ public enum WarningCatalogue {
     return Optional.ofNullable(BY_CODE.get(code));
   }
 
-  /** Returns the severity of any warning, including one of a plug-in. */
+  /**
+   * Returns the severity of a warning. A warning that is not in this catalogue, such as one from a
+   * plug-in, counts as DEGRADED.
+   */
   public static Severity severityOf(Warning warning) {
     WarningCatalogue entry = BY_CODE.get(warning.code());
     return entry == null ? Severity.DEGRADED : entry.severity;
   }
 
-  /** Returns one line of advice for any warning, including one of a plug-in. */
+  /**
+   * Returns one line of advice for the operator. A warning that is not in this catalogue, such as
+   * one from a plug-in, gets generic advice.
+   */
   public static String adviceFor(Warning warning) {
     WarningCatalogue entry = BY_CODE.get(warning.code());
     return entry == null ? PLUG_IN_ADVICE : entry.advice(warning);
@@ -1428,9 +1434,9 @@ public enum WarningCatalogue {
   }
 
   /**
-   * Returns one line of advice for the warning. Any of the warning's fields may be absent, because
-   * ssyncd 1.0.0 sends none. The advice must not quote a private text or field, because the status
-   * page shows the advice.
+   * Returns one line of advice for the operator. An override must tolerate missing fields, because
+   * warnings from ssyncd 1.0.0 have none. The advice must not quote private data, because the
+   * status page shows the advice without a password.
    */
   public String advice(Warning warning) {
     return advice;

@@ -78,8 +78,9 @@ public final class WarningGroups {
       return null;
     }
     if (entry == WarningCatalogue.MEMBER_UNREACHABLE) {
-      // The loopback warning is about the reporting member, not the unreachable member, so the
-      // member fields are not compared.
+      // A member that listens only on the loopback address cannot reach its peers. That cause names
+      // the local member, while the "unreachable" warning names the peer. Match the two warnings
+      // without comparing member names.
       return all.stream()
           .filter(WarningCatalogue.BOUND_TO_LOOPBACK::matches)
           .findFirst()
@@ -125,8 +126,8 @@ public final class WarningGroups {
   }
 
   /**
-   * Returns whether both warnings have the same value in the field. An absent field, as in warnings
-   * from ssyncd 1.0.0, matches nothing.
+   * Returns whether both warnings have the same value in the given field. Returns false if either
+   * warning lacks the field, as all warnings from ssyncd 1.0.0 do.
    */
   private static boolean haveSameField(WarningField field, Warning one, Warning other) {
     String value = field.valueIn(one);

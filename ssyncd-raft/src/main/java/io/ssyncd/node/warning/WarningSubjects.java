@@ -29,8 +29,9 @@ public final class WarningSubjects {
   }
 
   /**
-   * Adds missing fields to a warning: the member defaults to {@code self}, and the subject is
-   * derived from the warning code where possible.
+   * Fills in a warning's missing fields. The member field defaults to {@code self}, the local
+   * member's name. The subject field defaults to "cluster" or "vip" if the warning belongs to one
+   * of those topics.
    */
   public static Warning withDefaults(Warning warning, String self) {
     Warning located = WarningField.MEMBER.addTo(warning, self);

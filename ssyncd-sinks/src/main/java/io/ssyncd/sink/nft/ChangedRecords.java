@@ -28,7 +28,7 @@ record ChangedRecords(
    */
   private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
 
-  /** Returns a selection of all records, which makes the write scan the entire map. */
+  /** Selects all records for writing, so that the entire nftables map is listed and compared. */
   static ChangedRecords all(Collection<SessionRecord> records) {
     return new ChangedRecords(records, Optional.empty(), 0);
   }

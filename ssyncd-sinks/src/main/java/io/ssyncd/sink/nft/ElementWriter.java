@@ -300,8 +300,9 @@ final class ElementWriter {
   }
 
   /**
-   * Determines the rejected element when the kernel's error does not identify it, as on kernels
-   * without commit b53c11664250 (2022). The caller halves the batch until one element remains.
+   * Finds out which element of a batch the kernel rejected. Kernels without commit b53c11664250
+   * (2022) do not name the element in their error. The caller therefore halves the batch and
+   * retries until only one element remains.
    *
    * @return the element's key, or null if the batch had several elements
    * @throws IOException if the kernel appears to reject every element of this map

@@ -117,8 +117,8 @@ public final class NftEndpoint implements Endpoint {
   }
 
   /**
-   * Returns a warning about missing maps, unless a write or the poller has already raised the same
-   * warning.
+   * Returns a warning if nftables maps with replicated elements are missing on this host. Returns
+   * empty if reading or writing the maps has already raised that warning.
    */
   @Override
   public Optional<Warning> unprepared() {

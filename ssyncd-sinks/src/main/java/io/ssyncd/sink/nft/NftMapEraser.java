@@ -33,9 +33,10 @@ final class NftMapEraser {
   private static final int MAX_DELETE_ROUNDS = 20;
 
   /**
-   * A map counts as empty after this many consecutive listings without an element to delete. One is
-   * not enough: the kernel omits live elements from a listing during which it frees expired ones,
-   * and does not report that. Once the old elements are deleted, few are left to expire.
+   * The number of consecutive listings that must show nothing to delete before an nftables map
+   * counts as cleared. One listing is not enough, because the kernel can silently skip live
+   * elements while it frees expired ones. Later listings are more reliable, because few elements
+   * are then left to expire.
    */
   private static final int CLEAN_LISTINGS = 3;
 

@@ -66,7 +66,8 @@ final class NftMapScopes {
   }
 
   /**
-   * Returns the names of the maps that {@code nft.maps} includes and that have replicated records.
+   * Returns the names of the nftables maps that have replicated records and are selected by the
+   * {@code nft.maps} setting.
    */
   Set<String> mapsWithRecords(TableView cluster) {
     Set<Scope> maps = new HashSet<>();

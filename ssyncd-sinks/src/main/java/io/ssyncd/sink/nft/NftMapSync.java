@@ -188,9 +188,9 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
-        // The element was deleted from the replicated state during this write. This branch must
-        // follow the branch for elements deleted on this host, because the poller that reads the
-        // map forgets a key once its deletion is committed.
+        // The cluster deleted the element during this write, so do not restore it. Keep this branch
+        // after the check for local deletions: once a local deletion is committed, the map poller
+        // forgets the key, and only this branch still recognises the deletion.
         tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(
@@ -235,9 +235,9 @@ final class NftMapSync {
   }
 
   /**
-   * Returns whether a local element should be removed because it was deleted from the replicated
-   * state. An element is kept if the poller that replicates this host's map is running and has seen
-   * the element, because the local map is then authoritative.
+   * Returns whether an element of the local nftables map should be removed because the cluster
+   * deleted it. Returns false if this host is replicating its own map to the cluster and has
+   * already seen the element, because the local map then takes precedence.
    */
   private boolean isDeletedInCluster(Element current) {
     return !seenByPoller.test(current.key())

@@ -55,8 +55,8 @@ final class NftReadiness implements ReadinessPoller.Check {
   private boolean unreadable;
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
-  // The next three fields cache the nftables ruleset. This field holds the ruleset's generation
-  // number at the time it was read.
+  // The generation number of the nftables ruleset when it was last read. The fields that follow
+  // cache the contents of that ruleset.
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<TableRules>> rules = new HashMap<>();
@@ -190,9 +190,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !active.dnat4());
-    // Dual-stack rules are often loaded on hosts that serve one IP version. Forwarding is therefore
-    // required only for a version that has clients. If the table has no clients at all, IPv4 is
-    // assumed.
+    // Require IP forwarding only for an IP version that has clients, because hosts often load
+    // dual-stack rules but serve only one version. If no map of this nftables table has clients,
+    // check IPv4 only.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableOf(other).equals(table))
@@ -208,8 +208,8 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns the nftables tables in {@code nft.from-recent} whose farm still has its iptables rules
-   * on this host.
+   * Returns the nftables tables of the farms that are being migrated from iptables ({@code
+   * nft.from-recent}) and still have their iptables rules on this host.
    */
   private Set<String> findTablesWhoseFarmStillUsesIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {
@@ -267,10 +267,10 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns, for each optional rule such as a source NAT rule, whether it exists on this host. The
-   * result is compared with that of the other members. A missing rule is not a fault in itself,
-   * because a farm may use direct server return, have backends that route responses through the
-   * balancer, or serve only one IP version. May be called from any thread.
+   * Returns which optional nftables rules, such as source NAT, exist on this host. Members compare
+   * their results to detect a rule that only one host lacks. A missing rule alone is no fault: a
+   * farm may use direct server return, route responses through the balancer, or serve only one IP
+   * version. May be called from any thread.
    */
   Map<String, Boolean> presenceOfOptionalRules() {
     return optionalParts;

@@ -134,8 +134,8 @@ public final class NftSink implements SessionSink {
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     if (order.scopes().stream().anyMatch(scope -> scope.kind() != Kind.NFT)) {
-      // The write request includes an xt_recent table. Its entries must be converted to nftables
-      // elements, which only a write of the entire map does.
+      // The request includes an xt_recent table, whose entries must first be converted to nftables
+      // elements. Only the full write performs that conversion, so fall back to it.
       List<ScopeReport> unused = write(order);
       return;
     }
@@ -153,8 +153,8 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = in.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      // Skip a missing or unusable map silently, because the poller and the writes of entire maps
-      // already warn about it.
+      // Skip a missing or unusable map without a warning, because polling the map or writing it in
+      // full already raises one.
       return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
@@ -166,8 +166,8 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Returns a copy of the write request that names only nftables maps. Each xt_recent table is
-   * replaced with the maps that it fills.
+   * Returns a copy of the write request in which each xt_recent table is replaced by the nftables
+   * maps that receive the table's entries.
    */
   private WriteOrder toMapOrder(WriteOrder order) {
     Set<Scope> wanted =
@@ -245,9 +245,9 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.recentConverter(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
-    // On a follower, only ssyncd changes the map, so it is enough to write the records that changed
-    // since the last write. The exception is the periodic full write, recognisable by a request
-    // that names no map, which compares all records.
+    // On a follower, only ssyncd changes the map, so write just the records that changed since the
+    // last write. A request that names no map is the periodic full write, which compares all
+    // records.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
     ChangedRecords changed =
@@ -323,8 +323,8 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Raises a warning for a missing or unselected map, and returns a report in which all of its
-   * records are refused.
+   * Reports an nftables map that does not exist or is not listed in {@code nft.maps}. Raises a
+   * warning, and returns a write report that counts all of the map's records as refused.
    */
   private ScopeReport reportMissingMap(WriteOrder order, String name) {
     int count = scopes.countRecords(name, order.table());

@@ -130,8 +130,8 @@ final class RecentToNftConverter {
   }
 
   /**
-   * Returns when the xt_recent entry that corresponds to the nftables element was deleted from the
-   * replicated state. Empty if no deletion is known.
+   * Finds the xt_recent entry from which the nftables element would be converted, and returns when
+   * the cluster deleted that entry. Returns empty if no deletion is known.
    */
   OptionalLong recentEntryDeletedAtMs(NftEntry element, TableView cluster) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());

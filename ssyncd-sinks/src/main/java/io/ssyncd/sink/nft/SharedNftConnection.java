@@ -54,8 +54,9 @@ final class SharedNftConnection implements AutoCloseable {
   }
 
   /**
-   * Runs a query without waiting. Returns {@code fallback} if the query fails, the connection is
-   * busy or closed, or netlink is unavailable so that the nft program would have to run.
+   * Runs a quick query on the nftables maps. Returns {@code fallback} if the query fails, or if the
+   * connection is busy or closed. Also returns {@code fallback} if netlink is unavailable, because
+   * running the nft program instead would be too slow.
    */
   <T> T tryQuery(Query<T> query, T fallback) {
     if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {

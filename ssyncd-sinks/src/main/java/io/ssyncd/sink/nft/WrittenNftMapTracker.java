@@ -55,7 +55,7 @@ final class WrittenNftMapTracker {
 
   /**
    * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements}.
-   * Only a follower polls, so this flag tells whether this member is a follower.
+   * Only followers call the former method, so true means that this member is a follower.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -115,8 +115,9 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Discards the samples of written elements, so that an operator's deletion is not mistaken for
-   * lost elements. The caller must hold the lock of {@link #maps}.
+   * Forgets the sampled elements that are looked up to detect a flushed map. Otherwise elements
+   * that an operator deletes would be reported as lost. The caller must hold the lock of {@link
+   * #maps}.
    */
   void forgetSamples() {
     samples.clear();

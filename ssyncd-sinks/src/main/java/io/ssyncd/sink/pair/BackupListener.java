@@ -77,9 +77,9 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Creates a listener for legacy backups on a host without a Pound configuration. It can send only
-   * those sessions whose replicated key consists of Pound's listener and service indexes rather
-   * than a service label.
+   * Creates a server for legacy backups (C++ ssyncd) on a host whose pound.cfg is unknown. The
+   * legacy protocol identifies a service by its position in pound.cfg. Sessions that identify their
+   * service by a stable ID cannot be translated, and are not sent.
    */
   public BackupListener(
       BackupListenerConfig config,

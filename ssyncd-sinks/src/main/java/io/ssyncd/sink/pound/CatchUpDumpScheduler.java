@@ -22,7 +22,10 @@ final class CatchUpDumpScheduler {
   /** A burst of writes counts as finished after this time without a write. */
   private static final long BURST_END_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** The maximum delay from the start of a burst of writes to its first dump. */
+  /**
+   * How long after the start of a burst of writes to Pound the first session dump is requested at
+   * the latest.
+   */
   private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private static final Duration FIRST_SPACING = Duration.ofSeconds(1);
@@ -41,8 +44,8 @@ final class CatchUpDumpScheduler {
   private final Lock writeLock;
 
   /**
-   * The connection to Pound that still needs a session dump after a write. Null if no dump is
-   * needed, in which case no poll is scheduled.
+   * The connection on which a session dump must be requested, because Pound may have dropped
+   * session events during a write. Null if no dump is pending.
    */
   private @Nullable PoundConnection pendingConnection;
 

@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the sessions of a farm that may differ between Pound and the replicated state, so that a
- * write need not compare all sessions. A key may identify its service by label, as the replicated
- * state does, or by index, as Pound does. Beyond {@value #MAX_KEYS} keys, all sessions count as
- * dirty. Thread-safe.
+ * Tracks the keys of a farm's sessions that may differ between Pound and the replicated state
+ * (dirty sessions). A write to Pound then compares only those sessions. A key may name its service
+ * by stable ID, as the replicated state does, or by position in pound.cfg, as Pound does. Beyond
+ * {@value #MAX_KEYS} keys, all sessions count as dirty. Thread-safe.
  */
 final class DirtySessionKeys {
   static final int MAX_KEYS = 65_536;

@@ -24,8 +24,8 @@ final class LostSessions {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state that the last write to Pound used, if that write was a follower's
-   * background write (standby sync). Null after any other write.
+   * The replicated state, used to check whether a session that Pound dropped has expired anyway.
+   * Non-null only if the last write to Pound was a follower's background write.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -44,10 +44,9 @@ final class LostSessions {
   }
 
   /**
-   * Queues a session that Pound deleted or did not store, so that the next write restores the
-   * session. A standby does not queue a session that has also expired in the replicated state.
-   * Pound expires a minute's worth of sessions at once, and comparing them all would cost too much
-   * CPU time.
+   * Queues a session that Pound deleted or did not store, so that the next write restores it. A
+   * standby skips a session that has also expired in the replicated state. This saves CPU time,
+   * because Pound expires a minute's worth of sessions at once.
    */
   void add(HttpKey key) {
     TableView table = standbyTable;

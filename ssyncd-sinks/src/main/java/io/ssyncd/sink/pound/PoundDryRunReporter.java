@@ -27,8 +27,10 @@ record PoundDryRunReporter(
     List<SessionRecord> table, @Nullable PoundFarm farm, Mirror mirror, Dump before) {
 
   /**
-   * Reports the sessions that would be written. If {@code extra} is set, also reports some sessions
-   * that exist only in Pound.
+   * Adds the sessions that would be written to the dry-run report.
+   *
+   * @param extra whether to also list examples of sessions that Pound has but the replicated state
+   *     lacks
    */
   void reportPlannedActions(PoundWritePlan plan, boolean extra, ScopeReport.Tally tally) {
     for (HttpSession session : plan.toWrite()) {
@@ -71,8 +73,10 @@ record PoundDryRunReporter(
   }
 
   /**
-   * Reports which sessions would be refused if Pound were restarted with a changed pound.cfg. Does
-   * nothing if {@code file} is null.
+   * Adds a note to the report on the sessions that Pound would refuse after a restart with the
+   * edited pound.cfg.
+   *
+   * @param file the edited configuration; if null, nothing is reported
    */
   static void describeEffectOfRestart(
       @Nullable PoundFarm file, List<SessionRecord> records, long nowMs, ScopeReport.Tally tally) {

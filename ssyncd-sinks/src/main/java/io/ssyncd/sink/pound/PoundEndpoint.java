@@ -54,8 +54,8 @@ public final class PoundEndpoint implements Endpoint {
   private static final long REFRESH_MS = 5_000;
 
   /**
-   * How often the leader polls Pound for disabled services and backends. A change within this time
-   * before the leader fails is lost.
+   * How often the leader polls Pound for disabled services and backends. If the leader fails before
+   * its next poll, a backend that was just enabled or disabled is not replicated.
    */
   private static final long MAINTENANCE_POLL_MS = 2_000;
 
@@ -221,9 +221,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Compares Pound with the replicated state again after an operator deleted sessions from the
-   * cluster. Pound still has those sessions, so their next use would otherwise look like a
-   * timestamp update. Such updates are throttled, and the sessions would not be replicated again.
+   * Re-reads Pound's sessions after an operator deleted sessions from the cluster. Pound cannot
+   * delete them, so it reports a returning client as a mere timestamp update. Such updates are
+   * throttled. Without this resync, the client's session would therefore not be replicated again.
    */
   private void resyncAfterDeletion() {
     if (source.reporting()) {
@@ -333,9 +333,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Scans for replicated sessions that this host's Pound would refuse. Always returns READY,
-   * because the effect of such sessions on readiness depends on the current Raft role. {@link
-   * UnmappableSessions#readiness} returns the real result of the scan.
+   * Scans for replicated sessions that this host's Pound would refuse. The return value is always
+   * READY and only satisfies the poller's interface. Callers get the scan's result from {@link
+   * UnmappableSessions#readiness}, which takes the current Raft role into account.
    */
   private Readiness scanUnmappableSessions(TableView table) {
     unmappableSessions.scanIfNeeded(table);

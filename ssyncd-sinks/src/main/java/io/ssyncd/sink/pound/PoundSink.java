@@ -169,9 +169,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Writes only the given records to Pound, without comparing the other sessions. A full comparison
-   * would restore sessions that Pound has just deleted, because the replication of such deletions
-   * is delayed.
+   * Writes only the given sessions to Pound. The other sessions are not compared, because Pound's
+   * own deletions replicate with a delay. A full comparison would write those deleted sessions
+   * back.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -231,8 +231,8 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // Compare all sessions if an operator requested the write, or if this Pound process has never
-      // been written to.
+      // Compare all sessions, rather than only the changed ones, if an operator requested the write
+      // or if ssyncd has not yet written to this Pound process.
       long clockErrorMs = link.time().clockOffsetMs();
       boolean afterClockStep = link.time().needsRewrite();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -362,14 +362,14 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Returns a dump of Pound's sessions to compare with the replicated state, reusing the last dump
-   * where possible.
+   * Returns a dump of Pound's sessions, and reuses the last dump where possible.
    *
-   * <p>A dry run, a promotion and standby sync accept a dump of any age, because later session
-   * events update it. A write to a Pound that serves clients also reuses the last successful dump.
+   * <p>Pound's session events keep the last dump current. A dry run, a new leader's write and a
+   * follower's background write therefore accept a dump of any age. So does a write to a Pound that
+   * serves clients.
    *
-   * <p>After an interrupted write, Pound sends no events until the next dump. Standby sync then
-   * requests a dump and skips this write, because it must first learn whether Pound serves clients.
+   * <p>After an interrupted write, Pound sends no events until the next dump. A follower then
+   * requests a dump and skips its write, because it must first learn whether Pound serves clients.
    */
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
@@ -476,8 +476,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Returns this farm if it needs a rewrite, because Pound was restarted or a standby's Pound has
-   * lost many sessions.
+   * Returns a set with this farm if its sessions must be written to Pound again, and otherwise an
+   * empty set. A rewrite is needed after Pound has restarted, or after a standby's Pound has lost
+   * many sessions.
    */
   @Override
   public Set<Scope> emptied() {

@@ -86,8 +86,9 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
           && refreshesLeft-- <= 0) {
         upToDateCount++;
       } else if (local != null) {
-        // Two records map to the same Pound key if a session is replicated both by service label
-        // and, in the older format, by service index. The newer record wins.
+        // One session can be replicated under two keys: one with the service's stable ID, and an
+        // older one with the service's position in pound.cfg. Both become the same key in Pound, so
+        // keep the more recently used record.
         toWrite.merge(local.key(), local, PoundWritePlan::newer);
       }
     }

@@ -15,13 +15,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares Pound's sessions after a write with the sessions that were written. The dump provides
- * keys, backends and timestamps. If configured, poundctl independently provides keys and backends,
- * and a session must then be in its list regardless of the dump.
+ * Verifies that Pound holds the sessions that were just written to it. The check uses a session
+ * dump, which lists keys, backends and timestamps. If poundctl is configured, each session must
+ * also appear in the output of poundctl, which lists keys and backends.
  *
  * @param mirror Pound's sessions according to the dump and later events
- * @param listing the result of poundctl, or null if it was not used
- * @param config determines which sessions have expired in the meantime
+ * @param listing the output of poundctl, or null if it was not used
+ * @param config the farm's configuration, which determines the sessions that have expired since the
+ *     write
  */
 record PoundWriteVerifier(
     Mirror mirror,

@@ -19,10 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies the sessions that a new leader wrote to Pound during its promotion. It uses a session
- * dump in the background, so that clients do not wait. The dump also confirms that Pound sends
- * session events, and recovers the changes that clients made during the write. Missing sessions
- * raise a warning and are left to the next write, because Pound may already serve clients.
+ * Verifies the sessions that a newly elected leader wrote to Pound. The verification requests a
+ * session dump in the background, so that clients do not wait. The dump has two further uses: it
+ * confirms that Pound sends session events, and it reveals the sessions that clients changed during
+ * the write.
+ *
+ * <p>A missing session raises a warning. It is not rewritten until the next write, because Pound
+ * may already serve clients.
  */
 final class PromotionReadBack {
   private static final Logger log = LoggerFactory.getLogger(PromotionReadBack.class);

@@ -24,27 +24,27 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds replicated sessions that this host's Pound would refuse because of its configuration.
+ * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg.
  *
- * <p>A refused session whose backend exists on this host is always a problem. A session whose
- * backend or service is missing on this host is a problem only if the leader still has that
- * backend. This is assumed if the leader's configuration differs, or if the leader has just
- * replicated such a session.
+ * <p>A refused session is always reported if its backend exists on this host. If this host lacks
+ * the backend or service, the session is reported only if the leader still has that backend. The
+ * leader is assumed to have the backend if its pound.cfg differs, or if it has just replicated a
+ * session for that backend.
  *
- * <p>New sessions are checked as they are applied. All sessions are scanned only after a relevant
- * change and while there is a problem, so that a healthy farm costs almost nothing.
+ * <p>Each new session is checked when its log entry is applied. A full scan runs only after a
+ * relevant change or while a problem exists, so a healthy farm costs almost nothing.
  */
 final class UnmappableSessions {
   /**
-   * For this long after the leader replicates a session, the leader's Pound is assumed to still
-   * have that session's backend.
+   * How long a backend is assumed to exist in the leader's Pound after the leader has replicated a
+   * session for that backend.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of backends that are tracked individually as missing from this host's
-   * pound.cfg. Beyond this limit, a missing backend makes this member not ready only if its
-   * pound.cfg differs from the leader's.
+   * The maximum number of tracked backends that replicated sessions use but this host's pound.cfg
+   * lacks. Further missing backends make this member not ready only if its pound.cfg differs from
+   * the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -141,9 +141,9 @@ final class UnmappableSessions {
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
    * May be called from any thread.
    *
-   * <p>Once this member is the leader, backends that its pound.cfg lacks no longer count as a
-   * problem. Otherwise the new leader would report itself as not ready and give up leadership
-   * before the next scan.
+   * <p>On the leader, sessions whose backend is missing from the local pound.cfg are ignored.
+   * Otherwise a newly elected leader would use its last result as a follower, report itself as not
+   * ready, and give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
@@ -195,8 +195,8 @@ final class UnmappableSessions {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // A backend that this host lacks counts as removed from all members only if the digest of the
-    // leader's pound.cfg was available for comparison.
+    // Remember the missing backends that the leader lacks too, and that were therefore removed on
+    // purpose. This is known only if the leader has reported the digest of its pound.cfg.
     removedEverywhere = leaders.isPresent() ? removed : Set.of();
     return refused;
   }

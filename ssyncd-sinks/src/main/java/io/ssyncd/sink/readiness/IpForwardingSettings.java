@@ -61,9 +61,9 @@ public final class IpForwardingSettings {
       }
       return false;
     } catch (NoSuchFileException e) {
-      // The sysctl directory of this IP version is missing, so the IP version is disabled. If the
-      // whole network sysctl directory is missing, a sandbox hides it, and forwarding is assumed to
-      // be enabled.
+      // The sysctl directory for this IP version is missing. Normally that means that the IP
+      // version is disabled, so return false. If all of /proc/sys/net is missing, a sandbox hides
+      // it, so assume that forwarding is enabled.
       return !Files.isDirectory(net);
     }
   }

@@ -30,8 +30,9 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * A longer gap between two calls of {@link #latestResult} means that the whole process was
-   * paused. The excess does not count towards the check's timeout.
+   * The longest expected gap between two calls of {@link #latestResult}. A longer gap means that
+   * the whole process was paused. Time beyond this limit does not count towards the timeout of a
+   * running readiness check.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -126,7 +127,8 @@ public final class ReadinessPoller implements AutoCloseable {
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
         boolean first = finishCheck(runCheck(beginCheck()));
-        // Ignore the cost of the first check, because it includes class loading.
+        // The pause before the next check grows with the CPU time of this check. Ignore the CPU
+        // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
         pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
       }

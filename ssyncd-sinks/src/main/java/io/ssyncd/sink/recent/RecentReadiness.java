@@ -23,27 +23,32 @@ import java.util.function.LongSupplier;
 import java.util.regex.Pattern;
 
 /**
- * Checks that this host has the xt_recent tables of the replicated farms, and that they are large
- * enough. A table exists only while an iptables rule uses it.
+ * Checks that this host has the xt_recent tables of the replicated farms, and that the tables are
+ * large enough. A table exists only while an iptables rule uses it.
  *
- * <p>A table is expected if {@code recent.tables} names it literally, or matches it by glob while
- * the cluster has entries for it. If all tables disappear, the last ones seen are expected as well.
+ * <p>A table must exist in these cases:
+ *
+ * <ul>
+ *   <li>{@code recent.tables} lists its exact name.
+ *   <li>A glob in {@code recent.tables} matches its name, and the cluster has entries for it.
+ *   <li>It was among the last tables seen before all tables disappeared.
+ * </ul>
  */
 final class RecentReadiness implements ReadinessPoller.Check {
   private static final Pattern GLOB = Pattern.compile("[*?\\[{\\\\]");
 
   /**
-   * The minimum time for which the replicated entries must exceed the capacity of this host's
-   * xt_recent table before the table is reported as too small. The delay lets the leader replicate
-   * the evictions from its own full table.
+   * The minimum delay before this host's xt_recent table is reported as too small for the
+   * replicated entries. A shorter excess is normal, because the leader needs time to replicate the
+   * evictions from its own full table.
    */
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A replicated entry that exceeds the capacity of this host's xt_recent table.
+   * A replicated entry that does not fit into this host's xt_recent table.
    *
-   * @param confirmed whether the entry stayed replicated, which proves that the leader's table is
-   *     larger
+   * @param confirmed whether the leader kept the entry instead of evicting it, which proves that
+   *     the leader's table is larger
    */
   private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
@@ -62,8 +67,9 @@ final class RecentReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Makes the next readiness check stop reporting xt_recent tables as missing merely because they
-   * existed earlier. Called from any thread after an operator has cleared the replicated entries.
+   * Forgets which xt_recent tables existed earlier, so that the next readiness check does not
+   * report removed tables as missing. Called from any thread after an operator has cleared the
+   * replicated entries.
    */
   void forgetRemovedTables() {
     cleared.set(true);
@@ -138,12 +144,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
   }
 
   /**
-   * Returns whether this host's xt_recent table is smaller than the leader's and cannot hold the
-   * replicated entries.
+   * Returns whether this host's xt_recent table is too small for the replicated entries.
    *
-   * <p>The replicated entries may exceed the capacity briefly even if both tables have the same
-   * size, because the leader replicates evictions from its full table only at its next scan. An
-   * excess is therefore tolerated for one millisecond per entry of capacity.
+   * <p>A brief excess is normal even if the leader's table has the same size, because the leader
+   * replicates evictions only at its next scan. The tolerated duration grows with the table: one
+   * millisecond for each entry that the table can hold.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

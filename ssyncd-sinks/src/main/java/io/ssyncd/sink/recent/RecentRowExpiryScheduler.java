@@ -28,21 +28,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes written rows from the xt_recent tables when their entries expire, on kernels that cannot
- * restore timestamps. Such a kernel records the time of the write, so its rules would otherwise
- * match a row for a full extra lifetime. If a policy sets a lifetime, a row is removed within half
- * a second after its original expiry, and never before. The delay is longer if reading the tables
- * would otherwise take more than 10% of the time. A row stays if a packet refreshed it or the
- * replicated entry is newer.
+ * Removes expired rows that ssyncd wrote to xt_recent tables, on kernels that cannot restore
+ * timestamps. Such a kernel stamps a row with the time of the write, so the iptables rules would
+ * match the row for too long.
  *
- * <p>There is no separate queue. Pending removals are derived from the rows that this member wrote;
- * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal, a
- * destroyed table cancels its removals, and leadership does not matter. Rows from before a daemon
- * restart are tracked once the next write finds them, at the latest during a promotion; see {@link
- * RecentWritePlan#adopted}.
+ * <p>If the table's policy sets a lifetime, a row is removed within half a second after its
+ * original expiry, and never earlier. Removal is slower if reading the tables would otherwise take
+ * more than 10% of the time. A row stays if a packet refreshed it or its replicated entry is newer.
+ * A packet that arrives between the check and the removal does not save the row.
  *
- * <p>If a packet refreshes a row between the row's check and its removal, the row is still removed.
- * Thread-safe.
+ * <p>There is no queue of removals. They are derived from the cached rows that this member wrote;
+ * see {@link KernelTable#stampedUntil}. A second write therefore does not postpone a removal,
+ * destroying a table cancels its removals, and leadership does not matter. Rows written before a
+ * daemon restart are tracked again once a write finds them, at the latest when this member becomes
+ * leader. Thread-safe.
  */
 final class RecentRowExpiryScheduler implements AutoCloseable {
   /**

@@ -176,9 +176,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Returns whether this xt_recent table is authoritative, which means that rows deleted from it
-   * are also deleted from the replicated state. Only the leader's tables are authoritative. If the
-   * table was re-created, its cached rows are discarded first.
+   * Returns whether rows deleted from this kernel table must also be deleted from the replicated
+   * state. That is true only on the leader. As a side effect, discards the table's cached rows if
+   * the table was re-created.
    */
   private boolean resetIfRecreatedAndCheckAuthoritative(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {

@@ -5,12 +5,13 @@ package io.ssyncd.sink.recent;
  */
 enum RecentWriteFormat {
   /**
-   * The stock module's {@code +addr} command, which can only record that an address was seen now.
+   * The {@code +addr} command of the unpatched xt_recent module. It can only record that an address
+   * was seen now.
    */
   STOCK,
   /**
-   * The restore command of the legacy patched module. It takes one IPv4 entry per write, and the
-   * row must not exist yet.
+   * The restore command of the older xt_recent patch that predates ssyncd's own module. It takes
+   * one IPv4 entry per write, and the row must not exist yet.
    */
   LEGACY,
   /**

@@ -16,10 +16,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan for writing one xt_recent table: the entries to write, oldest first, and the rows to
- * remove. A row that is not in the replicated state normally stays. It is removed if this member
- * wrote it and no packet has touched it since. It is also evicted if the table is full and the row
- * is among the oldest, as the kernel itself would do.
+ * The plan for writing one xt_recent table. It lists the replicated entries to write, oldest first,
+ * and the kernel rows to remove.
+ *
+ * <p>A kernel row without a replicated entry normally stays. The row is removed if this member
+ * wrote it and no packet has touched it since. The row is also removed if the table is full and the
+ * row is among the oldest, as the kernel itself would do.
  */
 final class RecentWritePlan {
   private final List<PlannedEntry> writes = new ArrayList<>();
@@ -107,8 +109,8 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the number of entries that are not restored because they were deleted from the leader's
-   * kernel table and the deletion is not committed yet.
+   * Returns the number of entries that are skipped because they were just deleted from this
+   * leader's kernel table. They stay in the replicated state until the deletion is committed.
    */
   long deletedLocallyCount() {
     return deletedLocallyCount;
@@ -165,17 +167,17 @@ final class RecentWritePlan {
       int capacity,
       long nowMs) {
     /**
-     * Returns whether an earlier run of this daemon wrote the row. Such a row is not cached, and
-     * has a TTL of 0 because no packet created it.
+     * Returns whether ssyncd wrote the xt_recent row before its last restart. Such a row is unknown
+     * to this process and has an IP TTL of 0, which a row created by a packet never has.
      */
     boolean isFromEarlierRun(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
     }
 
     /**
-     * Returns whether the replicated entry for this xt_recent row was deleted after the row's last
-     * packet. Always false if this host's table is the one whose deletions are replicated, as on
-     * the leader.
+     * Returns whether the cluster deleted this xt_recent row's entry after the row last saw a
+     * packet. Always false on the leader, whose kernel table takes precedence over the replicated
+     * state.
      */
     boolean wasDeletedAfterLastUse(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
@@ -220,8 +222,8 @@ final class RecentWritePlan {
       if (context.untouched().test(row)
           || context.wasDeletedAfterLastUse(row)
           || context.isSuperseded(row)) {
-        // Remove this unreplicated row, because its entry was deleted and the client has not
-        // returned, or because the client has moved to another backend.
+        // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
+        // the client has not returned, or the client has moved to another backend.
         plan.stale.add(row.address());
         plan.deletedRowCount++;
         continue;
@@ -306,9 +308,9 @@ final class RecentWritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // A row that ssyncd wrote and no packet has refreshed should have the timestamp of its
-    // replicated entry. The row's timestamp can be too recent if the conversion to jiffies was
-    // still inaccurate at the time of the write.
+    // Rewrite a row that is newer than its replicated entry if ssyncd wrote the row and no packet
+    // has refreshed it. Such a row is too new only because the conversion to jiffies was still
+    // inaccurate when the row was written.
     boolean tooYoung =
         newer > slack
             && context.command() == RecentWriteFormat.RESTORE

@@ -18,10 +18,10 @@ final class RecentWriteVerifier {
   private RecentWriteVerifier() {}
 
   /**
-   * The part of a row that results from a write.
+   * The result of reading back one written xt_recent row.
    *
-   * @param row the row without the hits that packets added since, or null if the row does not
-   *     reflect the write
+   * @param row the row without the timestamps that later packets added, or null if the row does not
+   *     match what was written
    * @param stamps the number of written timestamps that the row contains
    */
   record VerifiedRow(@Nullable RecentRow row, int stamps) {}

@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The supported types for a field of an nftables map's key or data. The nft program stores these
- * codes in a map's declaration ({@code enum datatypes} in its datatype.h). The kernel does not
- * interpret them.
+ * The supported types for a field of an nftables map's key or data. Each type has a numeric code,
+ * defined by {@code enum datatypes} in the nft program's datatype.h. The nft program stores the
+ * code in the map's declaration, and the kernel does not interpret it.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -108,7 +108,9 @@ public enum FieldType {
 
   private static Optional<byte[]> parseIpv6(String text) {
     if (!V6.matcher(text).matches()) {
-      return Optional.empty(); // Return early, so that a host name never causes a DNS lookup.
+      // Reject text that is not an IPv6 literal, because InetAddress would treat it as a host name
+      // and query DNS.
+      return Optional.empty();
     }
     try {
       byte[] address = InetAddress.getByName(text).getAddress();

@@ -29,7 +29,8 @@ public record Flow(
       NetlinkAttributes inner = tuple.nestedAttributes();
       while (inner.next()) {
         if (tuple.type() == ADDRESSES) {
-          // Source addresses have odd attribute types, for both IPv4 and IPv6.
+          // Store a source address at index 0 and a destination address at index 1. The netlink
+          // attribute type is odd for a source and even for a destination, in both IPv4 and IPv6.
           addresses[inner.type() + 1 & 1] = inner.readBytes();
         } else if (tuple.type() == PROTOCOL && inner.type() < numbers.length) {
           numbers[inner.type()] = (int) inner.readNumber();

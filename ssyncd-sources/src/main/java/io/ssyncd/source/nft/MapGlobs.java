@@ -33,9 +33,11 @@ public final class MapGlobs {
   }
 
   /**
-   * Returns the patterns to report as missing: literal names that are not in {@code names}, or all
-   * patterns if nothing matches. A single unmatched wildcard is not reported, because its farm may
-   * be created later.
+   * Returns the configured patterns to report as matching no existing map. If no pattern matches
+   * any map, all patterns are returned. Otherwise, only unmatched patterns without wildcards are
+   * returned, because a wildcard may be meant for a farm that is created later.
+   *
+   * @param names the names of the existing maps
    */
   public List<String> unfit(Set<String> names) {
     boolean none = names.stream().noneMatch(this::match);

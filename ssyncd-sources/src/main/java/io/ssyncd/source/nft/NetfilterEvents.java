@@ -72,8 +72,8 @@ public final class NetfilterEvents implements Closeable {
       try {
         subscribe(opened);
         while (isOpen()) {
-          // Deliver the first event immediately, then let further events accumulate, because a
-          // wake-up costs more than a read.
+          // Deliver the first event immediately. Then sleep briefly and read further events as a
+          // batch, because waking this thread for each event costs more CPU than reading the event.
           boolean more = dispatch(opened.awaitEvents());
           LockSupport.parkNanos(BATCH_DELAY_NANOS);
           while (more && isOpen()) {
@@ -105,8 +105,10 @@ public final class NetfilterEvents implements Closeable {
   }
 
   /**
-   * Passes the messages to the listener, and returns whether there were any. Null means that events
-   * were lost.
+   * Passes netfilter events to the listener.
+   *
+   * @param messages the received events, or null if the kernel dropped events
+   * @return whether any event was received or dropped
    */
   private boolean dispatch(@Nullable NetlinkMessages messages) {
     if (messages == null) {

@@ -136,9 +136,9 @@ final class NetlinkMaps implements NftMaps {
   }
 
   /**
-   * Returns the map declarations, and repeats the query until the kernel's table handles (IDs) are
-   * the same before and after it. A map is identified by its own handle and its table's handle, so
-   * both must come from the same version of the ruleset.
+   * Runs a query for map declarations, and repeats the query if a table was added, removed or
+   * re-created meanwhile. A map's identity combines the kernel's IDs (handles) of the map and of
+   * its table, so both IDs must come from the same version of the ruleset.
    */
   private List<MapShape> readConsistentShapes(String what, DeclarationQuery query)
       throws IOException {
@@ -212,7 +212,8 @@ final class NetlinkMaps implements NftMaps {
         last,
         response -> {
           if (response.sequence() == out.firstSequence()) {
-            // An error for the batch header rejects the whole transaction and refers to no element.
+            // The first message opens the transaction. An error for that message means that the
+            // kernel rejected the whole transaction rather than one element.
             throwOnError(map.name(), response.error());
           } else if (response.error() != 0) {
             refused.add(toRefusal(response));

@@ -43,7 +43,8 @@ final class NetlinkRequestBuilder {
   /**
    * Starts a new message.
    *
-   * @param resource the netfilter subsystem for a batch begin or end message, otherwise 0
+   * @param resource the value of the header's {@code res_id} field: the netfilter subsystem ID in a
+   *     message that begins or ends a transaction, and 0 in all other messages
    */
   NetlinkRequestBuilder beginMessage(int type, int flags, int family, int resource) {
     ensureCapacity(HEADER_RESERVE_BYTES);

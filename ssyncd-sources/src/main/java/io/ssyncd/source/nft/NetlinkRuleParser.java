@@ -125,7 +125,9 @@ final class NetlinkRuleParser {
       }
       case "nat" -> parseNat(data, chain);
       case "target" -> parseIptablesTarget(data.nestedAttributes().readString(TARGET_NAME), chain);
-      default -> registers.clear(); // An unknown expression may overwrite any register.
+      // Forget all known register contents, because an expression of an unknown type may overwrite
+      // any register.
+      default -> registers.clear();
     }
   }
 
@@ -187,7 +189,8 @@ final class NetlinkRuleParser {
    */
   private static void addBackend(ChainGraph.Chain chain, Bytes value, int length) {
     if (value.length() == 0) {
-      return; // An element that marks the end of an interval has no value.
+      // Skip a map element that has no value. Such an element only marks the end of a key range.
+      return;
     }
     try {
       chain.backends.add(InetAddress.getByAddress(Arrays.copyOf(value.toArray(), length)));
@@ -208,7 +211,10 @@ final class NetlinkRuleParser {
     return elementReaders.keySet();
   }
 
-  /** Reads a message with elements of one of the {@link #neededMaps}. */
+  /**
+   * Parses a netlink message that lists elements of a map that the rules refer to; see {@link
+   * #neededMaps}.
+   */
   void onElements(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();
     if (list.advanceTo(NftElementCodec.LIST)) {

@@ -47,8 +47,8 @@ final class NetlinkSocket implements Closeable {
   private static final int PORT = 4;
 
   /**
-   * Requests up to this size need no buffer resize, because the default send buffer is three times
-   * as large.
+   * The largest request that is sent without enlarging the socket's send buffer. The kernel's
+   * default send buffer is three times this size.
    */
   private static final int SAFE_SEND_BYTES = 64 * 1024;
 
@@ -267,9 +267,9 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Returns when the kernel created the last received datagram, in milliseconds since 1970. That
-   * time precedes the receipt, because the kernel prepares each datagram one system call before it
-   * delivers the datagram.
+   * Returns when the kernel created the last received datagram, in milliseconds since 1970. This is
+   * earlier than the time of receipt, because the kernel builds each datagram during the preceding
+   * system call.
    */
   long datagramCreatedMs() {
     return datagramCreatedMs;
@@ -287,10 +287,12 @@ final class NetlinkSocket implements Closeable {
   }
 
   /**
-   * Sets the size of a socket buffer. The {@code forcing} option (such as SO_RCVBUFFORCE) is tried
-   * first. That option needs CAP_NET_ADMIN in the initial user namespace, which root in an
-   * unprivileged container lacks. The {@code plain} fallback is capped at {@code net.core.rmem_max}
-   * or {@code wmem_max}; see socket(7).
+   * Sets the size of the socket's send or receive buffer; see socket(7).
+   *
+   * @param forcing the socket option to try first, such as SO_RCVBUFFORCE. It needs CAP_NET_ADMIN
+   *     in the initial user namespace, so it fails in an unprivileged container.
+   * @param plain the fallback option, such as SO_RCVBUF. The kernel caps its value at {@code
+   *     net.core.rmem_max} or {@code wmem_max}.
    */
   private void setBufferSize(int forcing, int plain, int bytes) throws IOException {
     ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);

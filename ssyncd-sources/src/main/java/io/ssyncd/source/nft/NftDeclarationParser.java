@@ -93,8 +93,9 @@ final class NftDeclarationParser {
     for (String flag : propertyValueOrEmpty("flags").split(",")) {
       flags |= FLAGS.getOrDefault(flag, 0);
     }
-    // nft prints all per-element statements, such as counters and limits, on one line. The
-    // properties map stores that line under its first word, so try each possible first word.
+    // Collect the words of the line on which nft prints the per-element statements, such as
+    // counters and limits. Each parsed line is stored under its first word, and this line can start
+    // with any of these keywords.
     Stream<String> statementWords =
         Stream.of("counter", "last", "limit", "quota", "ct")
             .filter(properties::containsKey)

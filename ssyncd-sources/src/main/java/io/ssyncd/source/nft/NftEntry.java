@@ -41,8 +41,9 @@ public record NftEntry(
    */
   public static NftEntry of(MapShape map, Element element, long nowMs) {
     long declared = element.timeoutMs() > 0 ? element.timeoutMs() : map.timeoutMs();
-    // A rule may give an element a lifetime above its timeout. Round that lifetime up to whole
-    // seconds, so that it varies less between scans.
+    // An nftables rule can make an element expire later than its declared timeout allows. In that
+    // case, the remaining time serves as the lifetime. Round it up to whole seconds, so that it
+    // varies less between scans.
     long left = (element.endMs() - nowMs + SECOND - 1) / SECOND * SECOND;
     long life = element.endMs() - nowMs <= declared ? declared : left;
     return new NftEntry(

@@ -94,8 +94,8 @@ final class NftMapRegistry {
   }
 
   /**
-   * Brings the next discovery of maps forward, because the ruleset may have changed. May be called
-   * from any thread.
+   * Requests that the kernel's maps be listed again soon, because the ruleset may have changed. May
+   * be called from any thread.
    */
   void markStale() {
     stale = true;

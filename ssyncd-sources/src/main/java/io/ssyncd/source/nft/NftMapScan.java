@@ -8,9 +8,12 @@ import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 
 /**
- * One scan of an nftables map. The kernel restarts its walk for each chunk of a listing, so the CPU
- * cost is quadratic: 0.2 s for 100,000 elements and 4 s for 260,000. A lookup by key costs 6
- * microseconds in any map, so expiring elements of a large map are looked up between listings.
+ * One scan of an nftables map.
+ *
+ * <p>Listing a map takes quadratic CPU time, because the kernel iterates from the start of the map
+ * for each chunk of the response. That is 0.2 s for 100,000 elements and 4 s for 260,000. A lookup
+ * by key takes 6 microseconds at any size. Between listings of a large map, a scan therefore looks
+ * up only the elements that expire soon.
  */
 final class NftMapScan {
   /** The maximum number of elements that are looked up by key in one call. */
@@ -50,9 +53,8 @@ final class NftMapScan {
   }
 
   /**
-   * Looks up in the kernel the cached elements that have at most three quarters of their lifetime
-   * left, to learn whether packets have extended their expiry. Elements with more time left need no
-   * lookup yet.
+   * Looks up elements in the kernel by key, to learn whether packets have extended their expiry.
+   * Only cached elements that have used up at least a quarter of their lifetime are looked up.
    *
    * @return false if the map was removed or re-created
    */

@@ -16,18 +16,21 @@ import java.util.concurrent.TimeUnit;
  * Tracks the elements of one nftables map between scans, and reports their changes to the cluster.
  * Thread-safe.
  *
- * <p>The kernel reports remaining lifetimes, so any delay in a measurement makes the computed
- * expiry time too early. For an idle element, the latest of the computed expiry times is therefore
- * the most accurate. While packets keep extending an expiry time, the new value is replicated only
- * at intervals. The exact value is replicated when the expiry time stops changing.
+ * <p>The kernel reports only an element's remaining lifetime, from which this class computes the
+ * expiry time. A delay in the measurement makes the result too early, so the latest result for an
+ * idle element is the most accurate.
  *
- * <p>Times are this host's clock plus all its backward steps; see
+ * <p>While a client is active, its expiry time is replicated only at intervals. The exact time is
+ * replicated once the client is idle.
+ *
+ * <p>All times come from this host's wall clock, with backward clock steps cancelled out; see
  * docs/internals/design/replicated-state.md.
  */
 final class NftMapTracker {
   /**
-   * The kernel's listing of a map can omit elements. An element that is absent from the first scan
-   * and from this many further scans is assumed to have been added later.
+   * The number of scans after the first scan in which a newly seen element is checked for being
+   * stale. The check is needed because the kernel's listing can omit existing elements. An element
+   * that first appears after these scans is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -44,16 +47,15 @@ final class NftMapTracker {
   private static final int SEEN = 1;
 
   /**
-   * Element flag: the last measured expiry was earlier than the known expiry. Two such measurements
-   * in a row count as a real change.
+   * Element flag: the latest scan found an earlier expiry time than the cached one. One such result
+   * may be a measurement error, so the earlier time is accepted only if the next scan confirms it.
    */
   private static final int EXPIRY_DECREASED = 2;
 
   /**
-   * Element flag: the replicated state is newer than the local element, so the element is not
-   * replicated until a packet refreshes it. While this flag is set, {@link
-   * NftElementCache#reportedExpiryMs} holds the time at which the flag was set instead of an expiry
-   * time.
+   * Element flag: the cluster has newer information than this kernel's element. The element is not
+   * replicated until a packet refreshes it. For a flagged element, {@link
+   * NftElementCache#reportedExpiryMs} stores when the flag was set.
    */
   private static final int OUTDATED = 4;
 
@@ -67,14 +69,14 @@ final class NftMapTracker {
   private boolean beforeFirstScan = true;
 
   /**
-   * The time at which the first complete scan of the map ended, as returned by {@link
-   * #recordTimeMs}. Undefined while {@link #beforeFirstScan} is true.
+   * When the first complete scan of the map ended, on the clock of {@link #recordTimeMs}. Undefined
+   * until that scan has ended.
    */
   private long firstScanEndMs;
 
   /**
-   * The number of remaining scans in which a newly seen element may be an old element that the
-   * kernel omitted from the first listing.
+   * How many more scans check newly seen elements for being stale. The kernel's first listing of
+   * the map can omit existing elements, so an element that appears later is not necessarily new.
    */
   private int staleCheckScansLeft;
 
@@ -86,7 +88,10 @@ final class NftMapTracker {
 
   private int permanentElements;
 
-  /** The best known lifetime of an element after its last packet. */
+  /**
+   * The current estimate of how long an element of this map stays in the kernel after its last
+   * packet.
+   */
   private long lifetimeMs;
 
   private long nextExpiryCheckNanos;
@@ -169,8 +174,9 @@ final class NftMapTracker {
    */
   synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
-      // An element without an expiry is configuration. It is not marked as seen, so any record of
-      // it is deleted after the scan.
+      // An element that never expires is static configuration and is not replicated. Leave it
+      // unmarked, so that the end of the scan treats it as absent and deletes any replicated record
+      // with its key.
       permanentElements++;
       return false;
     }
@@ -254,10 +260,13 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the cluster had deleted this element, or held a newer record of it, before the
-   * first scan. The first listing can omit such elements (see {@link NftMaps#list}), and they must
-   * not be replicated as new when they appear later. An element that an operator adds with an old
-   * expiry looks the same, so the check ends after {@link #STALE_CHECK_SCANS} scans.
+   * Returns whether a newly seen element was already stale at the first scan. An element is stale
+   * if the cluster had deleted its record or held a newer record. Such an element can appear late,
+   * because a listing can omit elements (see {@link NftMaps#list}), and must not be replicated as
+   * new.
+   *
+   * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it also matches an
+   * element that an operator adds with an old expiry time.
    */
   private boolean wasStaleAtFirstScan(Element element, long endMs) {
     NftEntry local = toEntry(element, endMs);
@@ -265,8 +274,8 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // The element was deleted after the first scan and added again, as when an operator restores a
-    // saved map. That change must be replicated.
+    // If the element's record was deleted after the first scan, the element has since been added
+    // again, for example from a saved map. The element is then not stale and must be replicated.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -329,7 +338,10 @@ final class NftMapTracker {
     return lifetimeMs;
   }
 
-  /** Returns the current time for record timestamps: the wall clock plus all its backward steps. */
+  /**
+   * Returns the current time for record timestamps. This is the wall-clock time with all backward
+   * clock steps cancelled out.
+   */
   long recordTimeMs() {
     return clock.millis() + clock.behindMillis();
   }
@@ -361,8 +373,8 @@ final class NftMapTracker {
     for (Bytes key : keys) {
       int index = known.find(key);
       if (index >= 0 && !known.hasFlag(index, SEEN)) {
-        // Do not delete the record of an outdated element, because the newer replicated version was
-        // never in this kernel.
+        // Report the deletion, unless the cluster holds a newer version of the element. This kernel
+        // never had that version, so the element's absence here says nothing about it.
         reported |= !known.hasFlag(index, OUTDATED) && reporter.delete(toRecordKey(key));
         known.remove(index);
       }
@@ -381,8 +393,13 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether the last scan or lookup found the element in the kernel and the replicated
-   * state was not newer. Also returns true while the element's deletion is still being replicated.
+   * Returns true in either of two cases:
+   *
+   * <ul>
+   *   <li>The last scan or lookup found the element in the kernel, and the cluster had no newer
+   *       version.
+   *   <li>The element's deletion is still being replicated.
+   * </ul>
    */
   synchronized boolean isElementKnown(Bytes key) {
     int index = known.find(key);

@@ -33,11 +33,14 @@ public interface NftMaps extends Closeable {
   List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException;
 
   /**
-   * Deletes and adds elements in one atomic transaction. To update an element, delete and add it,
-   * because older kernels ignore a new expiry and reject different data. Expired elements are not
-   * added, and lifetimes are capped at the timeout.
+   * Deletes and adds elements in one atomic transaction. Expired elements are not added, and no
+   * element gets a lifetime above its timeout.
    *
-   * @return the kernel's rejections, at most one per few thousand elements; empty on success
+   * <p>To update an element, pass it in both collections. If an existing element is only added
+   * again, older kernels ignore its new expiry and reject different data.
+   *
+   * @return the kernel's errors, or an empty list on success; the kernel reports at most one error
+   *     per few thousand elements
    */
   List<Refusal> write(MapShape map, Collection<Bytes> delete, Collection<Element> add)
       throws IOException;

@@ -186,6 +186,6 @@ final class NftProgramMaps implements NftMaps {
 
   @Override
   public void close() {
-    // No resources are held between runs of nft.
+    // There is nothing to close, because each operation runs its own nft process.
   }
 }

@@ -33,12 +33,15 @@ import org.jspecify.annotations.Nullable;
  * WriteBack#PAUSE}. Elements without an expiry are configuration and are ignored.
  */
 public final class NftSource implements SessionSource {
-  /** The single replication unit that covers all nftables maps. */
+  /**
+   * Identifies the nftables maps to the replication layer, which handles all maps together as one
+   * group.
+   */
   public static final Feed FEED = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
   /**
-   * A longer scan interval raises a warning, because deletions and clients that conntrack missed
-   * are replicated only by a scan.
+   * A warning is raised if a map's scan interval exceeds this value. Slow scans delay the
+   * replication of deletions, and of new clients that conntrack did not report.
    */
   private static final Duration SLOW_SCAN_INTERVAL = Duration.ofMinutes(5);
 
@@ -160,9 +163,12 @@ public final class NftSource implements SessionSource {
   }
 
   /**
-   * Returns whether this source replicates changes as the leader and saw the element in its last
-   * scan, and the map has not been re-created since. If the kernel now lacks such an element, the
-   * element was deleted on purpose and must not be written back. Thread-safe.
+   * Returns whether the leader's last scan of the map found the element. Always false if this
+   * source is not replicating as the leader, or if the map was re-created since that scan.
+   * Thread-safe.
+   *
+   * <p>If the result is true and the kernel now lacks the element, the element was deleted on
+   * purpose and must not be restored.
    *
    * @param key the key in the kernel's byte layout
    */

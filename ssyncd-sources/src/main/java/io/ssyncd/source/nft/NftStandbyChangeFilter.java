@@ -8,9 +8,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Distinguishes nftables elements that client packets changed from elements that standby sync
- * wrote. The kernel does not record who added an element. However, a written element expires
- * together with its record, and only a packet extends the expiry. Thread-safe.
+ * Decides, on a standby, whether an nftables element comes from a client's packet or was written by
+ * ssyncd. The kernel does not record who added an element. An element that ssyncd wrote expires at
+ * the same time as its replicated record, so a later expiry indicates a packet. Thread-safe.
  */
 final class NftStandbyChangeFilter {
   private final Function<SessionKey, @Nullable SessionRecord> written;
@@ -43,8 +43,9 @@ final class NftStandbyChangeFilter {
   }
 
   /**
-   * Chooses between a client's local element and its replicated record. The local element wins,
-   * unless this host created it only recently and the replicated record has not expired. See {@link
+   * Resolves a conflict between a client's element in the local kernel and the client's replicated
+   * record. The replicated record wins if it has not expired and this host created the local
+   * element only recently. Otherwise the local element wins. See {@link
    * io.ssyncd.node.SessionSource#reconcile}.
    */
   SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {

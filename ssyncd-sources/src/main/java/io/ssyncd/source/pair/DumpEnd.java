@@ -3,11 +3,15 @@ package io.ssyncd.source.pair;
 import java.time.Duration;
 
 /**
- * Detects the end of the initial dump from the legacy master (the C++ ssyncd), which has no end
- * marker. The master sends all xt_recent entries, then all sessions as additions, and then live
- * changes. The dump has therefore ended when a frame arrives that cannot belong to it, or after a
- * silence of {@link #QUIET}. Neither test applies during the first {@link #QUIET}, because the
- * master polls for requests only every 0.6 s and sends live changes until then.
+ * Detects the end of the initial dump from the legacy master (the C++ ssyncd). The protocol has no
+ * end marker.
+ *
+ * <p>The master sends all xt_recent entries, then all sessions, and then live changes. The dump has
+ * ended when a frame arrives that cannot be part of a dump, or when nothing arrives for {@link
+ * #QUIET}.
+ *
+ * <p>No end is detected within {@link #QUIET} after the request. The master checks for requests
+ * only every 0.6 s, and keeps sending live changes until then.
  *
  * <p>Not thread-safe.
  *
@@ -23,7 +27,9 @@ public final class DumpEnd {
     NOT_YET,
     /** No frame arrived during the quiet period. */
     QUIET,
-    /** A live change arrived, which cannot be part of a dump. */
+    /**
+     * The dump ended because the legacy master sent a live change, which cannot be part of a dump.
+     */
     NEWS
   }
 

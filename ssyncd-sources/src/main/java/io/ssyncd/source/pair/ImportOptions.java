@@ -61,8 +61,8 @@ public record ImportOptions(
   }
 
   /**
-   * Returns a copy that converts pound.cfg positions to labels (stable IDs), once all members
-   * support labels.
+   * Returns a copy of these options that stores imported sessions under stable service IDs instead
+   * of pound.cfg positions. The conversion starts once all members support stable IDs.
    */
   public ImportOptions withPlaces(HostRecords known) {
     return new ImportOptions(jiffiesPerSecond, deleteHold, thinning, farms, known);

@@ -172,9 +172,8 @@ final class LegacyFrameImporter {
   }
 
   /**
-   * Adds the key of a skipped frame to the imported keys, which the import statistics count. A
-   * frame is skipped if it changes nothing. The key is added only if the record was imported
-   * earlier or the cluster already has the record.
+   * Includes a record in the import statistics although its frame was skipped because it changed
+   * nothing. Does nothing unless the record was imported earlier or already exists in the cluster.
    */
   private void trackSkipped(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {

@@ -103,7 +103,8 @@ final class LegacyFrameParser {
         jiffies[i] = in.getLong();
       }
     }
-    // The length of the table name includes a terminating NUL that is not sent.
+    // Subtract 1 from the table name's length byte, because the legacy master counts a terminating
+    // NUL that it does not send.
     String table = interner.name(readName(in, (in.get() & 0xff) - 1, "table-name"));
     requireEnd(in);
     requireValidFarmOrTableName(Scope::table, table, "table-name");

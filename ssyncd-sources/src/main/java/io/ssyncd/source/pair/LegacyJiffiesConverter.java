@@ -95,10 +95,12 @@ final class LegacyJiffiesConverter {
   }
 
   /**
-   * Returns a short reason code if a timestamp is implausible, or null otherwise.
+   * Returns a short reason code if a jiffies timestamp from the legacy master is implausible, or
+   * null otherwise.
    *
-   * @param steadyMs the monotonic clock; both clocks are used because either may have paused or
-   *     been set
+   * @param nowMs the current wall-clock time
+   * @param steadyMs the current monotonic time. The larger elapsed time of the two clocks is used,
+   *     because one clock may have been paused or set.
    */
   @Nullable String rejectionReason(long jiffies, long nowMs, long steadyMs) {
     if (jiffies > INITIAL_JIFFIES + LONGEST_UPTIME_S * rate) {

@@ -95,8 +95,9 @@ final class RecentEntryImporter {
   }
 
   /**
-   * Stores an entry from a dump for later conversion; see {@link #deferredKeys}. Returns false if
-   * the capacity is reached.
+   * Stores an xt_recent entry from the legacy master's dump, so that its jiffies timestamps can be
+   * converted to wall-clock time later. Returns false if {@link #MAX_RAW_ENTRIES} entries are
+   * already stored.
    */
   boolean storeForLaterConversion(PairFrame.Entry frame) {
     RawEntry row = storeDumpEntry(frame);

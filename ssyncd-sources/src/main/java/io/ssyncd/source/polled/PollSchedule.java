@@ -40,8 +40,8 @@ public final class PollSchedule {
   public static final int LOOKS_WEIGHED = 4;
 
   /**
-   * The upper limit for a table's scan interval during its first few scans, while its scan cost is
-   * still being measured. The limit is raised if the scans would otherwise use more than {@link
+   * The longest scan interval during a table's first few scans, while its scan cost is still being
+   * measured. The interval may be longer if those scans would otherwise use more than {@link
    * #WARM_UP_SHARE} of a CPU.
    */
   static final long WARM_UP_NANOS = 1_000_000_000;
@@ -91,9 +91,11 @@ public final class PollSchedule {
   }
 
   /**
-   * Returns how many nanoseconds to sleep until the next scan of one of the named tables is due. To
-   * run several scans in one wake-up, the sleep may be longer by up to an eighth of a table's scan
-   * interval. An early scan that {@link #hint} requested is not delayed in this way.
+   * Returns how many nanoseconds the poller should sleep before the next scan of any of the named
+   * tables.
+   *
+   * <p>A scan may be postponed by up to an eighth of its interval, so that several scans share one
+   * wake-up. This does not apply to an early scan requested by {@link #hint}.
    *
    * @param maxNanos the upper limit for the result
    */

@@ -16,8 +16,9 @@ import java.util.Objects;
  */
 public final class RecentlyCreatedRecords {
   /**
-   * How long a client must use a new backend before that backend replaces the replicated one. This
-   * is longer than the VIP stays on an intermediate balancer during a failover.
+   * How long a client must keep using a newly assigned backend before that backend replaces the one
+   * in the replicated record. During a failover, the VIP can pass briefly through another balancer.
+   * This time is long enough to ignore that balancer's assignments.
    */
   static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
@@ -32,7 +33,10 @@ public final class RecentlyCreatedRecords {
 
   private record Entry(long createdMs, long updatedMs) {}
 
-  /** Ordered by last update, oldest first. */
+  /**
+   * The creation and update time of each remembered record. The least recently updated record comes
+   * first.
+   */
   private final Map<SessionKey, Entry> entries = new LinkedHashMap<>();
 
   /**

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class Reporter {
   /**
-   * The maximum number of remembered deletions. Further deletions are lost if the ingest queue
-   * overflows.
+   * The maximum number of uncommitted deletions that are remembered for resubmission. If the ingest
+   * queue overflows, deletions beyond this limit are lost.
    */
   static final int MAX_DELETIONS = 200_000;
 
@@ -34,7 +34,10 @@ public final class Reporter {
   private boolean stopped;
   private boolean overflowed;
 
-  /** Creates a reporter that passes the changes from one run of a poller to the ingest queue. */
+  /**
+   * Creates a reporter that submits a poller's changes for replication. Each start of a poller uses
+   * a new reporter.
+   */
   public Reporter(Intake intake, SourceHealth health) {
     this.intake = intake;
     this.health = health;

@@ -30,9 +30,9 @@ public final class SourceHealth {
   }
 
   /**
-   * Creates an instance without warnings.
+   * Creates an instance that initially has no warnings.
    *
-   * @param slow the scan interval above which a table gets a warning
+   * @param slow the scan interval above which a table gets a slow-scan warning
    */
   public SourceHealth(Duration slow) {
     this.slowNanos = slow.toNanos();

@@ -46,7 +46,7 @@ public final class StandbyAdapter implements Intake {
 
   @Override
   public void replaced() {
-    // Nothing to do, because a re-created table is refilled by the standby's regular writes or when
-    // this member becomes the leader.
+    // A standby ignores the notification that a kernel table was re-created. The standby's regular
+    // writes refill the table, as does a promotion to leader.
   }
 }

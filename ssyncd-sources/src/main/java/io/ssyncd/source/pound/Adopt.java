@@ -4,7 +4,10 @@ package io.ssyncd.source.pound;
  * The policy for sessions that the local Pound already holds when this member becomes the leader.
  */
 public enum Adopt {
-  /** Replicates the local sessions that the cluster lacks or has in an older version. */
+  /**
+   * Replicates each session that the local Pound already holds, if the cluster lacks the session or
+   * has an older version of it.
+   */
   NEWER,
   /**
    * The sessions that Pound already holds are counted but not replicated. Each session is

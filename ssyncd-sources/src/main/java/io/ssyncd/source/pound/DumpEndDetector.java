@@ -7,14 +7,19 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects the end of a Pound session dump, which the protocol does not signal. Pound 2.8a.15 reads
- * requests and responds in one thread. Once Pound has read SYNC_REQUEST, ssyncd sends a marker
- * frame that Pound ignores. Once Pound has read the marker too, the entire dump is in the receive
- * buffer, and it is complete when those bytes have been read.
+ * Detects the end of a Pound session dump, which the protocol does not signal. The detection relies
+ * on Pound 2.8a.15 reading requests and responding in a single thread:
  *
- * <p>Pound must not read both frames with the same {@code recv} call. The marker is therefore sent
- * only after the canary (a test session written just before the request) has come back, or a few
- * milliseconds after Pound read the request.
+ * <ol>
+ *   <li>ssyncd sends the dump request (SYNC_REQUEST) and waits until Pound has read it.
+ *   <li>ssyncd sends a marker, a frame that Pound ignores.
+ *   <li>When Pound has read the marker, the entire dump is in ssyncd's receive buffer. The dump is
+ *       complete once those bytes are read.
+ * </ol>
+ *
+ * <p>Pound must not read the request and the marker in one {@code recv} call. The marker is
+ * therefore delayed by a few milliseconds, or until Pound reports the test session (canary) that
+ * ssyncd wrote before the request.
  *
  * <p>Only the reader thread may use this class, except for {@link #result()}.
  */

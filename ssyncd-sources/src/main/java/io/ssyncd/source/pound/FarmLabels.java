@@ -15,13 +15,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps between pound.cfg positions and labels. A label is a stable ID in a replicated session, so
- * the session keeps its service and backend when pound.cfg is reordered.
+ * Maps between pound.cfg positions and labels. A label is a stable ID for a listener, service or
+ * backend. Replicated sessions use labels, so that they keep their service and backend when
+ * pound.cfg is reordered.
  *
- * <p>A listener's label is {@link HttpKey#FIRST_LABEL} plus its port. A service or backend label is
- * the first four bytes of the SHA-256 of an identifying string; see {@link PoundServiceIdentity}. A
- * string that two services on one port share identifies neither. A service's label comes from its
- * first unique string, but any of its unique strings finds the service.
+ * <p>A listener's label is {@link HttpKey#FIRST_LABEL} plus its port. The label of a service or
+ * backend is the first four bytes of the SHA-256 of a string that identifies it.
+ *
+ * <p>Each service has several identifying strings, such as its name and its request rules; see
+ * {@link PoundServiceIdentity}. A string is unusable if two services on one port share it. The
+ * first usable string determines the service's label. A lookup accepts the hash of any usable
+ * string.
  */
 final class FarmLabels {
   private final Map<ServiceKey, LabelledService> byPosition = new HashMap<>();
@@ -40,8 +44,10 @@ final class FarmLabels {
   }
 
   /**
-   * A service that a certain label (stable ID) could identify. If several services match the same
-   * label, the low-priority matches are considered only if there is no other match.
+   * A service that matches a given label (stable ID). Several services can match the same label.
+   *
+   * @param lowPriority if true, this service is considered only if no service matches with normal
+   *     priority
    */
   private record LabelClaim(LabelledService service, boolean lowPriority) {}
 

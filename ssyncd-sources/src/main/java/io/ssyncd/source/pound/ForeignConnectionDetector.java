@@ -59,8 +59,8 @@ final class ForeignConnectionDetector {
   boolean wasDetected() {
     try {
       BasicFileAttributes now = readFileAttributes(socket);
-      // A changed modification time means that the socket was re-created or touched, not that a
-      // program connected.
+      // A connection changes only the socket file's access time. If the modification time changed
+      // too, the file was re-created or touched instead.
       return now.lastModifiedTime().equals(touched.lastModifiedTime())
           && !now.lastAccessTime().equals(touched.lastAccessTime());
     } catch (IOException e) {

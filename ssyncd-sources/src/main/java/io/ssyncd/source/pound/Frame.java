@@ -46,6 +46,9 @@ public sealed interface Frame {
    */
   record Write(HttpSession session) implements Frame {}
 
-  /** Action 0, which Pound ignores and never sends. */
+  /**
+   * A frame with action code 0. Pound ignores such a frame when it receives one, and never sends
+   * one.
+   */
   record Other(int action) implements Frame {}
 }

@@ -19,16 +19,17 @@ final class LoadedPoundConfigTracker {
   private static final int MAX_VERSIONS = 8;
 
   /**
-   * How much later than Pound's measured start time pound.cfg may have changed and still count as
-   * the version that Pound loaded. This tolerance covers a start script that writes pound.cfg and
-   * then executes Pound directly, without Pound's monitor (parent) process.
+   * A tolerance for a Pound that runs without a monitor (parent) process. If pound.cfg changed at
+   * most this long after Pound's measured start time, Pound is assumed to have loaded the changed
+   * file. This covers a start script that writes pound.cfg and then executes Pound.
    */
   private static final long START_SLACK_MS = 100;
 
   /**
-   * The tolerance when a change of pound.cfg is compared with the imprecise start time of a Pound
-   * worker. The worker is forked after its monitor (parent) process has read pound.cfg. A change to
-   * the file within this time is mistaken for the version that Pound loaded.
+   * A tolerance for a Pound worker that was forked by a monitor (parent) process. If pound.cfg
+   * changed at most this long after the worker's measured start time, Pound is assumed to have
+   * loaded the changed file. The tolerance covers the imprecision of that start time. It is small
+   * because the monitor reads pound.cfg before it forks.
    */
   private static final long FORK_SLACK_MS = 12;
 
@@ -74,8 +75,9 @@ final class LoadedPoundConfigTracker {
     if (versions.size() == MAX_VERSIONS) {
       versions.removeLast();
     }
-    // If a symlink now points to an older pound.cfg, the file's change time predates the switch.
-    // That version cannot have taken effect before the previous version was last seen on disk.
+    // The file's change time normally tells when this version of pound.cfg took effect. That time
+    // is too early if a symlink was switched to an older file. In that case, use the time at which
+    // the previous version was last seen on disk.
     boolean older = before != null && now.lastChanged().isBefore(before.lastSeen());
     versions.addFirst(new ConfigVersion(now, older ? before.lastSeen() : now.lastChanged(), at));
     newestIsCurrent = true;

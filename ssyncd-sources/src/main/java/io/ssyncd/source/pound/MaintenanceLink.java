@@ -41,10 +41,10 @@ public final class MaintenanceLink {
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
-   * Creates the link, and loads the saved list of disabled and enabled services and backends, if
-   * any.
+   * Creates the replicator of manually disabled or enabled services and backends for one farm.
+   * Loads their saved list from disk, if there is one.
    *
-   * @param stateDirectory a private directory in which that list is saved
+   * @param stateDirectory a private directory in which the list is saved
    */
   public MaintenanceLink(PoundLink link, PoundctlTool tool, Optional<Path> stateDirectory) {
     this.link = link;
@@ -80,8 +80,8 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Stores and saves the encoded list of services and backends that were disabled or enabled in the
-   * leader's Pound.
+   * Remembers which services and backends operators have disabled or enabled in the leader's Pound,
+   * and saves that encoded list to disk.
    */
   public synchronized void learn(Bytes now) {
     if (Optional.of(now).equals(known())) {
@@ -115,8 +115,9 @@ public final class MaintenanceLink {
     AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
-      // The saved list of disabled and enabled services and backends has not been applied to this
-      // Pound process yet, so retry that first.
+      // This Pound process has not received the saved list of disabled and enabled services and
+      // backends yet. Apply the list now, because reading Pound's state first would overwrite the
+      // list.
       List<String> unused = bringAbout(farm);
       return;
     }
@@ -190,8 +191,9 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Retries poundctl on a follower after a failure, and clears the warning on success. Services and
-   * backends are then disabled or enabled at the next write to Pound.
+   * Checks whether poundctl works again after a failure, and clears the warning if it does. Called
+   * on a follower. This method does not disable or enable any service or backend; the next write to
+   * Pound does that.
    */
   public void askAgain() throws InterruptedException {
     if (failure != null) {

@@ -40,7 +40,10 @@ public final class Mirror {
     }
   }
 
-  /** Creates an empty mirror for at most {@code capacity} sessions. */
+  /**
+   * Creates an empty local copy of a Pound's sessions, which holds at most {@code capacity}
+   * sessions.
+   */
   Mirror(String farm, int capacity) {
     this.farm = farm;
     this.capacity = capacity;
@@ -89,8 +92,9 @@ public final class Mirror {
   }
 
   /**
-   * Returns the sequence number of the dump in or after which Pound last reported the session. The
-   * number is stored in the last eight bytes of the encoded session.
+   * Reads the dump sequence number from the last eight bytes of an encoded session. The number
+   * identifies the latest session dump that had been requested when Pound last reported the
+   * session.
    */
   private static long readDumpSequenceNumber(PackedView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
@@ -159,7 +163,10 @@ public final class Mirror {
         };
   }
 
-  /** Stores a session that Pound reported. Returns null if the mirror is full. */
+  /**
+   * Stores a session that Pound reported, and returns the stored entry. Returns null if the session
+   * is new and the capacity is reached.
+   */
   synchronized @Nullable Mirrored put(HttpSession session, long generation) {
     HttpKey key = session.key();
     Mirrored known = find(key);
@@ -183,8 +190,8 @@ public final class Mirror {
   }
 
   /**
-   * Applies {@code change} to the stored session, to record which version was replicated or
-   * deliberately skipped. Does nothing if the session no longer exists.
+   * Applies {@code change} to the replication state of a stored session. That state records which
+   * version of the session was replicated or skipped. Does nothing if the session no longer exists.
    */
   synchronized void update(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);

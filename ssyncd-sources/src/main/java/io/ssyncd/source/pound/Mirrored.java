@@ -66,9 +66,8 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the version of the session before Pound's latest event, or null. The previous version
-   * is not kept in the local copy of Pound's sessions, so it is available only while a listener
-   * handles that event.
+   * Returns the session as it was before Pound's latest event, or null. This value is not stored,
+   * so it is available only while a listener handles that event.
    */
   @Nullable HttpSession versionBeforeLastEvent() {
     return previous;

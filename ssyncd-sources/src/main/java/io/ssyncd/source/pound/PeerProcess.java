@@ -76,9 +76,14 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Estimates when Pound read its configuration, from the start times of its monitor and worker.
-   * The first worker's start is preferred, because a script may write the file and then exec Pound
-   * as the monitor. For a restarted worker, the monitor's start is used.
+   * Estimates when Pound read pound.cfg, in clock ticks since boot.
+   *
+   * <p>For the original worker, the result is the worker's start time. The monitor (parent) process
+   * can be older than the file, because a start script may write the file and then exec Pound. For
+   * a restarted worker, the result is the monitor's start time.
+   *
+   * @param monitor the monitor's start time
+   * @param worker the worker's start time
    */
   static long estimateConfigReadTicks(long monitor, long worker) {
     return worker - monitor <= FIRST_WORKER_TICKS ? worker : monitor;

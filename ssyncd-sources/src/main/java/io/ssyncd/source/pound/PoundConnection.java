@@ -47,8 +47,9 @@ public final class PoundConnection {
   private volatile @Nullable Dump lastDump;
 
   /**
-   * The number of writes of sessions to Pound. Pound sends no events while it processes a write, so
-   * events may have been missed if this number has changed since the last dump request.
+   * Counts ssyncd's writes of sessions to Pound. Pound sends no session events while it processes a
+   * write. If this count has changed since the last dump request, ssyncd may therefore have missed
+   * events.
    */
   private final AtomicLong sends = new AtomicLong();
 
@@ -115,8 +116,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Records that no session events were missed, because Pound has processed all writes and no
-   * client changed a session meanwhile. {@link #isTelling} then returns true without a new dump.
+   * Records that ssyncd's writes to Pound caused no session events to be missed. Call this method
+   * only if Pound has processed all writes and no client changed a session meanwhile. The local
+   * copy of Pound's sessions then counts as complete ({@link #isTelling}) without a new dump.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();

@@ -25,8 +25,9 @@ final class PoundDeletionPolicy {
   }
 
   /**
-   * Handles the deletion of a session that was already removed from the {@link Mirror}. Call {@link
-   * #discardIfServiceEmptied} after each batch of deletions.
+   * Handles Pound's deletion of a session. The caller must already have removed the session from
+   * the local copy of Pound's sessions ({@link Mirror}). Call {@link #discardIfServiceEmptied}
+   * after each batch of deletions.
    *
    * @param last the session as Pound last reported it, or null if unknown
    * @return whether to replicate the deletion now
@@ -70,9 +71,13 @@ final class PoundDeletionPolicy {
   }
 
   /**
-   * Returns whether the service is empty after a mass deletion: several sessions were deleted, or
-   * the deletions cover every enabled backend. Deleting the only session of a service with several
-   * backends does not count.
+   * Returns whether the service has lost all its sessions in a mass deletion. The service must be
+   * empty, and one of these conditions must hold:
+   *
+   * <ul>
+   *   <li>Several session deletions are waiting to be replicated.
+   *   <li>Every enabled backend of the service has lost a session.
+   * </ul>
    */
   private boolean wasServiceEmptied(HttpKey key, Mirror.ServiceId service) {
     if (link.mirror().size(service) > 0) {

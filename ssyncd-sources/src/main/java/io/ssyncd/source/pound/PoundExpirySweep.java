@@ -8,13 +8,21 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds replicated sessions that no Pound will delete, because their Pound died or its deletion
- * event was lost. A session qualifies after its TTL, plus the minimum interval between replicated
- * last-access updates, plus the grace period in {@link PoundLinkConfig.Expiry}.
+ * Finds expired sessions in the replicated state whose deletion no Pound will report. That happens
+ * if their Pound died or its deletion event was lost.
  *
- * <p>If the service no longer exists or Pound's running configuration is unknown, {@link
- * FarmFile#fallbackTtlMs} replaces the TTL. With an unknown running configuration, sessions that
- * Pound still holds do not expire. Without any configuration, nothing expires.
+ * <p>A session counts as expired when it has been idle for the sum of three times: its TTL, the
+ * throttling interval for last-access updates, and the grace period in {@link
+ * PoundLinkConfig.Expiry}.
+ *
+ * <p>Special cases:
+ *
+ * <ul>
+ *   <li>If the service no longer exists, {@link FarmFile#fallbackTtlMs} is used as the TTL.
+ *   <li>If Pound's running configuration is unknown, the same fallback applies, and sessions that
+ *       Pound still holds are kept.
+ *   <li>If no configuration is available at all, nothing expires.
+ * </ul>
  */
 final class PoundExpirySweep {
   /** The maximum number of sessions that one sweep deletes. The rest wait for the next sweep. */

@@ -15,11 +15,11 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A farm's parsed pound.cfg, which converts sessions between Pound's positional IDs and the labels
- * (stable IDs) that replicated sessions use. Immutable.
+ * A farm's parsed pound.cfg. Converts sessions between Pound's IDs, which are positions in
+ * pound.cfg, and the stable IDs (labels) that replicated sessions use. Immutable.
  *
- * <p>A cluster created by the first release may still hold sessions with positions. Such a session
- * is valid as long as the backend at that position has the same address.
+ * <p>A cluster created by the first ssyncd release may still hold sessions that use positions. Such
+ * a session is valid if the backend at its position has the address stored in the session.
  */
 public final class PoundFarm {
   private final FarmConfig config;
@@ -296,8 +296,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns why the session cannot be written to Pound, or null if it can. A session that matches
-   * no service or backend counts as expired after the farm's longest TTL.
+   * Returns why the session cannot be written to Pound, or null if it can. If the session matches
+   * no service or backend and has been idle for longer than the farm's longest TTL, the reason is
+   * that it has expired.
    */
   public @Nullable Reason refusal(HttpSession session, long nowMs) {
     Place place = place(session);
@@ -309,9 +310,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether a replicated key needs no conversion to a different label (stable ID). That is
-   * the case if the key already has its service's preferred label, or if its label matches no
-   * service. Returns false for a key that uses pound.cfg positions.
+   * Returns whether a replicated session key can keep its service label (stable ID). True if the
+   * label is the service's preferred one, or if the label matches no service. False if the key uses
+   * pound.cfg positions instead of labels.
    */
   boolean hasCurrentLabel(HttpKey key) {
     if (!key.isLabelled()) {

@@ -162,9 +162,9 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Records whether Pound deleted a session early or at its normal expiry, for scheduling the next
-   * verifying dump. A session that ssyncd does not know counts as expired, because ssyncd forgets
-   * the sessions that it wrote once they have expired.
+   * Tells the {@link ReadBackSchedule} whether Pound deleted a session early or because it expired.
+   * That schedule decides when to request the next session dump. An unknown session counts as
+   * expired, because ssyncd forgets written sessions once they expire.
    */
   private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {

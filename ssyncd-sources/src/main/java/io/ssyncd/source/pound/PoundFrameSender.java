@@ -25,8 +25,8 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * The time at which the last ping was sent. If this time equals {@link #progressNanos}, nothing
-   * has been sent since that ping. Guarded by {@link #sendLock}.
+   * When the last ping was sent. The value equals the time of the last successful send ({@link
+   * #progressNanos}) until other data is sent. Guarded by {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -169,7 +169,8 @@ final class PoundFrameSender {
   }
 
   /**
-   * Sends up to three frames, which fit into the socket buffer unless Pound is stalled.
+   * Sends up to three control frames, such as a dump request or a ping. So few frames fit into the
+   * socket buffer unless Pound has stopped reading.
    *
    * @param encoding writes the frames into the given buffer
    * @throws IOException if the connection closed, or the socket buffer stayed full for {@link

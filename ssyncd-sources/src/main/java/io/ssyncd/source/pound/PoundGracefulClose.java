@@ -8,16 +8,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Disconnects from Pound so that Pound still sends events to the next client. After a failed send,
- * Pound 2.8a.15 disables its events permanently ({@code send_action}), so it must never send to a
- * closed connection. The steps are:
+ * Disconnects from Pound without breaking its event stream for later connections. If Pound 2.8a.15
+ * sends an event to a closed connection, it disables its events permanently (see {@code
+ * send_action} in its source). These steps prevent that:
  *
  * <ol>
- *   <li>Open a second connection, which stops Pound's events. Pound has accepted it once it has
- *       read a frame from it.
- *   <li>Drain the first connection until it is quiet.
- *   <li>Half-close the first connection and wait for Pound to close its end, so that a new
- *       connection cannot overtake the close.
+ *   <li>Open a second connection, which makes Pound stop sending events. Send a frame on it and
+ *       wait until Pound reads the frame, which shows that Pound has accepted the connection.
+ *   <li>Read from the first connection until no more data arrives.
+ *   <li>Half-close the first connection and wait for Pound to close its end. This keeps Pound from
+ *       seeing a new connection before it sees the close.
  *   <li>Close the second connection in the same way.
  * </ol>
  */
@@ -80,8 +80,8 @@ final class PoundGracefulClose {
     FrameEncoder.marker(config.farm(), marker);
     marker.flip();
     if (second.write(marker) == 0) {
-      // Pound is not reading from its socket. Pound then sends no events either, so the first
-      // connection needs no draining.
+      // The write timed out, so Pound is not reading from its socket. Such a Pound sends no events
+      // either, so there is nothing to drain from the connection that is being closed.
       return;
     }
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();

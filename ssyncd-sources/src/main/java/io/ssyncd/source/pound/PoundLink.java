@@ -353,8 +353,8 @@ public final class PoundLink implements AutoCloseable {
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures = eventStreamCheck.recordFailure(process, System.nanoTime());
       if (consecutiveFailures
-          // Warn about the missing session events only for the first two failed checks, because the
-          // check repeats indefinitely.
+          // Log the warning only for the first two failed checks of Pound's session events. The
+          // check repeats indefinitely, so further warnings would flood the log.
           <= 2) {
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
@@ -363,8 +363,8 @@ public final class PoundLink implements AutoCloseable {
             process.pid(),
             consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
       }
-      // Return false, which forces a reconnect, only after the first failed check. Reconnecting
-      // restores Pound's session events if another program's connection had stopped them.
+      // Force a reconnect (return false) only the first time that Pound is found to send no session
+      // events. Reconnecting helps if another program's connection stopped the events.
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {

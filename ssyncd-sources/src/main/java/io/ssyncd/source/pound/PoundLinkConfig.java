@@ -93,13 +93,13 @@ public record PoundLinkConfig(
 
   /**
    * Settings for the leader's removal of expired sessions that no Pound has deleted. A session is
-   * removed when its TTL, the refresh throttling interval and {@code grace} have passed since its
-   * last access.
+   * removed when it has been idle for its TTL, plus the throttling interval for last-access
+   * updates, plus {@code grace}.
    *
-   * <p>This removal must come after Pound's own expiry. Pound 2.8a.15 sweeps expired sessions after
-   * 60 s, but checks its clock only every {@code Alive} seconds. With {@code Alive 59}, sweeps are
-   * 118 s apart, or more if the same thread waits for dead backends. The default grace of three
-   * minutes covers that, and Pound's rounding to whole seconds.
+   * <p>The grace period lets Pound expire the session first. Pound 2.8a.15 sweeps expired sessions
+   * every 60 s, but checks its clock only every {@code Alive} seconds. With {@code Alive 59},
+   * sweeps are 118 s apart, and more if Pound waits for dead backends. The default of three minutes
+   * covers this delay and Pound's rounding to whole seconds.
    *
    * @param grace must exceed the longest time between two of Pound's sweeps
    * @param interval the time between two scans of the replicated state

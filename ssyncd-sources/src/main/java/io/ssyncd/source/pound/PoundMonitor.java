@@ -89,9 +89,9 @@ public final class PoundMonitor {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");
       }
-      // Reconnect, because the other program's connection has stopped the events on ssyncd's
-      // connection. Pound sends events only to its newest connection, and sends none after that
-      // connection is closed.
+      // Another program has connected to Pound's session socket, so ssyncd must reconnect. Pound
+      // sends events only to its newest connection, and does not fall back to an older connection
+      // when the newest one closes.
       log.warn(
           "Farm {}: another program connected to {}, which stops Pound's session events."
               + " Reconnecting.",

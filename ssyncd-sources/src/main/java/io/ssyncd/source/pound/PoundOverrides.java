@@ -17,7 +17,10 @@ import org.jspecify.annotations.Nullable;
  * apply the same overrides to its Pound. Immutable.
  */
 final class PoundOverrides {
-  /** The maximum number of overrides that are replicated. */
+  /**
+   * The maximum number of manually disabled or enabled listeners, services and backends that are
+   * replicated.
+   */
   static final int MAX_CHANGES = 64;
 
   private static final int CHANGE_BYTES = 13;
@@ -40,7 +43,10 @@ final class PoundOverrides {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
-  /** Returns false if some overrides were omitted because of {@link #MAX_CHANGES}. */
+  /**
+   * Returns whether this object holds all manual poundctl changes. Returns false if the list was
+   * truncated to {@link #MAX_CHANGES} entries.
+   */
   boolean isComplete() {
     return complete;
   }
@@ -91,10 +97,10 @@ final class PoundOverrides {
   }
 
   /**
-   * Returns the listeners, services and backends that must be disabled (true) or enabled (false),
-   * so that a Pound reflects the operators' manual poundctl changes that this object records.
+   * Computes the poundctl changes that bring a Pound into the state that this object describes.
    *
-   * @param state whether each component is currently disabled in that Pound
+   * @param state whether each listener, service and backend is currently disabled in that Pound
+   * @return the components to change, each mapped to true for disable or false for enable
    */
   Map<Part, Boolean> requiredChanges(PoundFarm farm, Map<Part, Boolean> state) {
     Map<Part, Boolean> due = new LinkedHashMap<>();
@@ -113,7 +119,10 @@ final class PoundOverrides {
     return due;
   }
 
-  /** Encodes the overrides for member status messages and for storage on disk. */
+  /**
+   * Encodes the list of manually disabled or enabled listeners, services and backends, for member
+   * status messages and for storage on disk.
+   */
   Bytes encode() {
     ByteBuffer to = ByteBuffer.allocate(changes.size() * CHANGE_BYTES);
     changes.forEach(

@@ -94,10 +94,7 @@ final class PoundPendingDeletions {
     return true;
   }
 
-  /**
-   * Increments the counter of discarded deletions, for a session deletion that the caller dropped
-   * instead of adding it to the pending deletions.
-   */
+  /** Counts a session deletion that the caller discarded without ever adding it to this object. */
   void countDiscarded() {
     discardedCount++;
   }
@@ -130,8 +127,8 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns the backends to which the service's recently deleted sessions were assigned. The set is
-   * reset once none of the service's deletions is waiting to be submitted for replication.
+   * Returns the backends of the service's recently deleted sessions. The set is cleared when the
+   * service has no more deletions waiting to be submitted for replication.
    */
   Set<Long> affectedBackends(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());

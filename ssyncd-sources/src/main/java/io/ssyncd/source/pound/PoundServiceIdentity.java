@@ -33,10 +33,11 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string whose hash can serve as a service's label (stable ID).
+   * A string that identifies a service, and whose hash can serve as the service's label (stable
+   * ID).
    *
-   * @param yieldsToUnnamedService whether an unnamed service with the same string takes precedence
-   *     over this service
+   * @param yieldsToUnnamedService true for the request rules of a named service. If a service
+   *     without a name has the same rules, that service gets the label.
    */
   record LabelCandidate(String text, boolean yieldsToUnnamedService) {
     static LabelCandidate ofNormalPrecedence(String text) {
@@ -53,12 +54,12 @@ record PoundServiceIdentity(
   }
 
   /**
-   * Returns the strings that can identify this service, in order of preference. Another service on
-   * the same port may have some of the same strings. Their hashes are stored in replicated records,
-   * so the format must never change.
+   * Returns the strings that can identify this service, in order of preference. A string is not
+   * necessarily unique among the services on one port. The format of the strings must never change,
+   * because replicated records contain their hashes.
    *
-   * @param number the 1-based position of this service among those on its port with the same {@link
-   *     #combinedIdentity} value
+   * @param number distinguishes services on one port that have the same {@link #combinedIdentity}:
+   *     1 for the first such service, 2 for the second, and so on
    */
   List<LabelCandidate> labelCandidates(int number) {
     List<LabelCandidate> texts = new ArrayList<>();

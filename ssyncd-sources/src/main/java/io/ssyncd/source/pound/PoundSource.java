@@ -41,16 +41,15 @@ public final class PoundSource implements SessionSource {
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
   /**
-   * Publishes session changes while this member is a standby. The field stays set after this member
-   * becomes the leader, so that no session event is lost before the leader's {@link #publisher}
-   * starts publishing.
+   * Publishes session changes while this member is a standby. After a promotion to leader, this
+   * publisher keeps handling events until {@link #publisher} has started, so that no event is lost.
    */
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * The offset between this host's wall clock and the cluster's time at the last request to write
-   * all sessions to Pound again. The value prevents a second request for the same clock step. Only
-   * the worker thread uses this field.
+   * The offset of this host's wall clock from cluster time when a clock step last triggered a
+   * rewrite of all sessions to Pound. Comparing it with the current offset prevents two rewrites
+   * for the same clock step. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -205,10 +204,12 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Chooses whether replicated sessions identify their service by stable IDs (labels) or by
-   * positions in pound.cfg. Positions are used if some member cannot read labels, or if Pound's
-   * loaded configuration is unknown. Positions are usually the same on all members. A member with a
-   * different order rejects a session whose backend address does not match.
+   * Chooses how replicated sessions identify their service: by stable IDs (labels) or by positions
+   * in pound.cfg. Positions are used if some member does not support labels, or if Pound's loaded
+   * configuration is unknown.
+   *
+   * <p>Positions are usually the same on all members. If a member's pound.cfg has a different
+   * order, that member detects the wrong backend address and rejects the session.
    */
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
@@ -226,8 +227,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Moves the farm's replicated sessions to the keys that result from the services' current stable
-   * IDs.
+   * Replaces the outdated keys of the farm's replicated sessions, so that each key contains the
+   * current stable ID of its service.
    */
   private void migrateSessionKeys() {
     Intake to = activeIntake();
@@ -253,12 +254,14 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Publishes Pound's sessions that are missing or older in the replicated state. Deletes nothing.
+   * Publishes each of Pound's sessions for which the replicated state has no version or an older
+   * version. Deletes nothing.
    *
-   * <p>Only sessions that Pound reported in or after session dump number {@code sinceDump} are
-   * considered. Older entries in ssyncd's cache of Pound's sessions may be stale, because a dump
-   * that is not known to be complete removes nothing from the cache. If Pound still has such a
-   * session, the session's next event publishes it.
+   * <p>Sessions that Pound last reported before the given dump are skipped, because Pound may have
+   * deleted them since. They can still be in ssyncd's cache if that dump was not known to be
+   * complete. If Pound does still have such a session, the session's next event publishes it.
+   *
+   * @param sinceDump the sequence number of a session dump
    */
   private void publishDifferences(PoundKeyScheme keyScheme, long sinceDump) {
     Long run;
@@ -272,8 +275,8 @@ public final class PoundSource implements SessionSource {
     if (run == null || to == null) {
       return;
     }
-    // Move the replicated sessions to their current keys before publishing local sessions, so that
-    // a newer local session overwrites the moved one.
+    // Update the service IDs in the keys of replicated sessions first. A newer local session that
+    // is published afterwards then overwrites the migrated record.
     migrateSessionKeys();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
@@ -291,8 +294,8 @@ public final class PoundSource implements SessionSource {
           continue; // Skip the session, because Pound has deleted it since this loop started.
         }
         if (session.dumpSequenceNumber() < sinceDump) {
-          // The latest dump did not include this session, so clear its cached replicated version.
-          // The session's next event then publishes it.
+          // Pound's latest dump lacked this session, so do not publish it now. Forget which version
+          // was last replicated, so that Pound's next event for the session is always published.
           session.setLastReplicated(null);
         } else {
           publisher.publishIfNewer(session, known, leftover && session.session().equals(found));

@@ -30,8 +30,8 @@ public final class PoundTime {
   private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
 
   /**
-   * The smallest offset of the wall clock from cluster time since Pound's sessions were last
-   * rewritten.
+   * The smallest offset of the wall clock from cluster time since ssyncd last rewrote all sessions
+   * to Pound. The current offset minus this value is how far the clock has stepped forward.
    */
   private long lowestOffsetMs;
 
@@ -56,9 +56,9 @@ public final class PoundTime {
   }
 
   /**
-   * Converts a session's timestamp from Pound's clock to cluster time. A timestamp that would lie
-   * in the future was taken before the clock stepped back, so it is converted with the clock offset
-   * of that period.
+   * Converts a session's timestamp from Pound's clock to cluster time, normally with the current
+   * clock offset. If the result would lie in the future, Pound took the timestamp before the clock
+   * stepped back. A remembered earlier offset is then used instead.
    */
   synchronized HttpSession toClusterTime(HttpSession session) {
     long error = clockOffsetMs();
@@ -91,9 +91,9 @@ public final class PoundTime {
   }
 
   /**
-   * Returns the session with its timestamp moved back by the amount that the wall clock has jumped
-   * forward, so that the session appears as old as it does to Pound. Returns an unchanged timestamp
-   * unless {@link #needsRewrite} is true.
+   * Returns the session with its last-access time moved back by the size of the wall clock's
+   * forward step. After such a step, Pound sees its sessions as older by that amount. The time is
+   * unchanged if the step is too small for {@link #needsRewrite}.
    */
   public HttpSession withPoundAge(HttpSession session) {
     return shiftLastAccess(session, -significantForwardStepMs());

@@ -28,7 +28,10 @@ import java.util.concurrent.TimeoutException;
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class Poundctl {
-  /** The value of {@code KEY_SIZE} in the source of Pound 2.8a.15. */
+  /**
+   * The longest session key that poundctl can list safely. This is {@code KEY_SIZE} in the source
+   * of Pound 2.8a.15.
+   */
   public static final int MAX_KEY_BYTES = 127;
 
   /** An upper bound on the output for one session. Escaping can double the length of the key. */
@@ -114,7 +117,8 @@ public final class Poundctl {
                 "-c",
                 tool.socket().toString()));
     line.addAll(command);
-    // A failure also kills descendants, because one that holds the pipe open blocks the reader.
+    // If poundctl fails, kill its child processes too. A surviving child could keep the output pipe
+    // open and block the thread that reads it.
     try (ChildProcess child =
         new ProcessLauncher(line).readInputFromDevNull().trackDescendants().start()) {
       T result = parseOutputWithTimeout(child.process(), output);

@@ -11,6 +11,9 @@ import java.time.Duration;
  * @param timeout the time after which the program is killed
  */
 public record PoundctlTool(Path program, Path socket, Duration timeout) {
-  /** Leaves ample margin: poundctl 2.8a.15 lists 100,000 sessions in a few tenths of a second. */
+  /**
+   * The default time limit for one run of poundctl. It is generous, because poundctl 2.8a.15 lists
+   * 100,000 sessions in a few tenths of a second.
+   */
   public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 }

@@ -96,8 +96,9 @@ final class PoundctlXmlReader extends Reader {
   }
 
   /**
-   * Escapes the text between {@code before} and the last occurrence of {@code after}. The last one
-   * is used because a session key may itself contain that text.
+   * Escapes an XML attribute value, which starts after {@code before} and ends at the last
+   * occurrence of {@code after}. The last occurrence is used because a session key may itself
+   * contain the {@code after} delimiter.
    */
   private static String escapeAttribute(String text, String before, String after) {
     int begin = text.indexOf(before) + before.length();

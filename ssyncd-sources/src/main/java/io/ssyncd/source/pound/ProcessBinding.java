@@ -17,17 +17,17 @@ final class ProcessBinding {
    * @param written the process to which sessions were last written, or null
    */
   void bind(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
-    // Normally, select the Pound process to which the sessions were written. Select the connected
-    // process instead if the caller has already reported it as a restarted Pound, even if writing
-    // to it failed. Otherwise the same restart would be reported twice.
+    // Normally, select the Pound process that received the replicated sessions. If the connected
+    // process was already reported as a restarted Pound, select that process, even if writing to it
+    // failed. This avoids reporting the same restart twice.
     boolean alreadyReported = connected != null && connected.equals(reportedAsReplacement);
     bound = written == null || alreadyReported ? connected : written;
   }
 
   /**
-   * Returns whether the given Pound process is the one whose sessions may be replicated, as
-   * selected by {@link #bind}. A false result means that Pound was restarted; this method remembers
-   * the new process, and the caller must report the restart.
+   * Returns whether the given Pound process is the one that {@link #bind} selected for replication.
+   * False means that Pound was restarted. This method then remembers the new process, and the
+   * caller must report the restart.
    */
   boolean accepts(PeerProcess process) {
     if (process.equals(bound)) {

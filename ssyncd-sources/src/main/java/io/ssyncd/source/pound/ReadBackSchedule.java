@@ -12,15 +12,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReadBackSchedule {
   /**
-   * The largest number of sessions for which a standby routinely verifies its writes by requesting
-   * a session dump from Pound. A failover must wait for a running dump, and Pound dumps this many
-   * sessions in well under the acceptable delay of one second.
+   * A standby routinely verifies its writes with a session dump only if Pound holds at most this
+   * many sessions. The limit exists because a failover must wait for a running dump. A dump of this
+   * size takes well under the acceptable delay of one second.
    */
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * A standby requests a session dump to verify its writes once it has written a quarter of Pound's
-   * sessions. At that ratio, the dump costs Pound far less time than the writes did.
+   * A standby requests a session dump to verify its writes when the sessions written since the last
+   * dump reach a quarter of Pound's total. At that ratio, the dump costs Pound far less time than
+   * the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 

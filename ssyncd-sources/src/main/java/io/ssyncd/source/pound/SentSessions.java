@@ -49,10 +49,12 @@ public final class SentSessions {
   }
 
   /**
-   * Removes expired sessions from this set and from the local copy of Pound's sessions, because
-   * Pound does not report most deletions that happen during a write. The amortised cost is
-   * proportional to the number of added sessions. Call this method only on a standby's writing
-   * thread; a leader replicates such deletions after a dump.
+   * Removes expired sessions from this set and from the local copy of Pound's sessions, once enough
+   * sessions have been added. This is needed because Pound does not report most deletions that
+   * happen during a write. The amortised cost per added session is constant.
+   *
+   * <p>Call this method only on the thread that writes to a standby's Pound. A leader must keep the
+   * expired sessions until the next dump, after which it replicates their deletion.
    */
   public void pruneIfDue() {
     if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {

@@ -57,9 +57,12 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Restarts publishing to the ingest queue {@code to}, or stops publishing if {@code to} is null.
-   * A new queue instance means that this member has just become leader. The setting {@code
-   * http.adopt} then decides whether the sessions that Pound already holds are replicated.
+   * Restarts or stops the publishing of session changes.
+   *
+   * <p>A queue that differs from the previous one means that this member has just become leader. In
+   * that case, {@code http.adopt} decides whether Pound's existing sessions are replicated.
+   *
+   * @param to the ingest queue to publish to, or null to stop
    */
   void reset(@Nullable Intake to) {
     runId++;
@@ -115,8 +118,11 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns whether the publishing run with the given ID is still active, which means that session
-   * changes are being published and {@link #reset} has not been called since the run started.
+   * Returns whether session changes are being published and publishing has not been restarted since
+   * the caller obtained the given ID.
+   *
+   * @param sinceRun the ID that {@link #startPublishing} returned; each {@link #reset} invalidates
+   *     earlier IDs
    */
   boolean isRunActive(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
@@ -135,12 +141,13 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Publishes a session from the local Pound if it is newer than the replicated version. A session
-   * that {@code http.adopt = never} excludes, or that is a leftover, is published only after its
-   * next change.
+   * Publishes a session from the local Pound if it is newer than the replicated version.
+   *
+   * <p>Two kinds of sessions are skipped until they next change: existing sessions under {@code
+   * http.adopt = never}, and sessions that the cluster has already deleted.
    *
    * @param known the replicated version, or null if there is none
-   * @param leftover whether the session was removed from the cluster but is still in Pound; see
+   * @param leftover whether the cluster has deleted the session although Pound still holds it; see
    *     {@link io.ssyncd.table.TableView#isLeftover}
    */
   void publishIfNewer(Mirrored session, @Nullable HttpSession known, boolean leftover) {
@@ -197,21 +204,23 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Handles a new or updated session that Pound reported, and publishes it unless it is throttled
-   * or publishing is suspended.
+   * Handles a new or updated session that Pound reported. The session is published unless its
+   * updates are rate-limited or publishing is suspended.
    *
-   * @param dumping whether the session may be part of a dump instead of a live event
-   * @return false if the session is left for the next full comparison of Pound with the replicated
-   *     state; that comparison does not happen if this member loses leadership first
+   * @param dumping whether Pound is sending a dump of all its sessions, so that the report may not
+   *     be a live event
+   * @return false if the session was deferred until all of Pound's sessions are next compared with
+   *     the replicated state. A deferred session is not published if this member loses leadership
+   *     first.
    */
   boolean onSessionReported(Mirrored session, boolean dumping) {
     delayedDeletes.cancel(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
     }
-    // Do not publish a session that is known only from a dump, because it may be older than the
-    // replicated version. After the dump, all of Pound's sessions are compared with the replicated
-    // state.
+    // Defer a session that arrives during a dump and has no known replicated version, because the
+    // cluster may hold a newer one. All of Pound's sessions are compared with the replicated state
+    // after the dump.
     if (dumping && session.lastReplicated() == null) {
       return false;
     }
@@ -237,9 +246,9 @@ final class SessionChangePublisher {
       return !dumping || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
-    // Throttle last-access updates to one per interval. Also publish a live event whose timestamp
-    // went back by at least the interval, because the previous timestamp may come from a clock that
-    // was ahead.
+    // Publish a new last-access time only if it has advanced by the throttling interval. For a live
+    // event, also publish a time that went back by that much, because the previous time may come
+    // from a clock that was ahead.
     return moved >= interval || !dumping && moved <= -interval;
   }
 
@@ -260,9 +269,11 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Handles a session deletion in Pound: publishes the deletion now, or delays it as the deletion
-   * policy decides. Ignores the deletion if ingest is stopped, Pound was restarted, or Pound has
-   * the session again.
+   * Handles a session that Pound deleted. The deletion is either published now or delayed, as
+   * {@link PoundDeletionPolicy} decides.
+   *
+   * <p>Does nothing if replication is stopped, Pound was restarted, or Pound has re-created the
+   * session.
    *
    * @return true if the deletion was delayed
    */
@@ -297,8 +308,10 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Moves a replicated session to a new key. An update or deletion that was published but is not
-   * yet committed takes precedence; a deletion that is still delayed does not.
+   * Moves a replicated session to a new key, by publishing it under the new key and deleting the
+   * old key. If an update of the session is awaiting commit, the updated version is moved. If a
+   * deletion is awaiting commit, only the old key is deleted. A deletion that is still delayed, and
+   * thus unpublished, does not affect the move.
    *
    * @param local the session with the indexes that the local Pound uses
    * @param alreadyReplicated whether the replicated state already has an equally recent or newer

@@ -31,9 +31,9 @@ final class StandbySessionPublisher {
       RecentlyCreatedRecords created) {
     this.link = link;
     this.intake = intake;
-    // Round the start of standby mode down to a whole second, because it is compared with session
-    // timestamps, which have one-second resolution. The start time and the timestamps are both in
-    // cluster time.
+    // Round the time at which this member became a standby down to a whole second, because it is
+    // compared with session timestamps, which have one-second resolution. Both use the cluster's
+    // common clock.
     this.sinceMs = sinceMs / 1000 * 1000;
     this.keyScheme = keyScheme;
     this.created = created;
@@ -73,8 +73,8 @@ final class StandbySessionPublisher {
   }
 
   /**
-   * Handles a deletion in Pound. If the session had not expired, its backend failed or an operator
-   * removed it.
+   * Records that Pound deleted a session, and whether the session had expired. Pound deletes an
+   * unexpired session when the backend fails or an operator removes the session.
    */
   void onSessionDeleted(HttpSession last) {
     if (!link.farm().isExpired(last, link.config().clock())) {
@@ -86,8 +86,9 @@ final class StandbySessionPublisher {
   }
 
   /**
-   * Returns whether the session was used since standby mode started. A future timestamp does not
-   * count, because it was taken before the clock stepped back.
+   * Returns whether a client has used the session since this member became a standby. Returns false
+   * if the session's timestamp is in the future, because such a timestamp was recorded before the
+   * host's clock was set back.
    */
   private boolean isFromCurrentStandbyPeriod(HttpSession session) {
     return session.lastAccessMs() >= sinceMs

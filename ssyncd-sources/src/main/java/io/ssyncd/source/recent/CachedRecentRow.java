@@ -6,8 +6,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last seen state of one xt_recent row, and which of its timestamps result from this member's
- * own write.
+ * A cached copy of one row of a kernel xt_recent table. It also records which of the row's
+ * timestamps ssyncd wrote, to distinguish them from timestamps of client packets.
  */
 final class CachedRecentRow {
   /**
@@ -24,20 +24,20 @@ final class CachedRecentRow {
   int missedScans;
 
   /**
-   * The entry that this member wrote to the row. Null if it wrote none, or if packets have replaced
-   * all written timestamps.
+   * The replicated entry that ssyncd wrote into this kernel row. Null if ssyncd did not write the
+   * row, or if client packets have since replaced all of the written timestamps.
    */
   private @Nullable RecentEntry written;
 
   /**
-   * When this member wrote the row to the kernel, the row received one or more timestamps; this
-   * field holds the newest of them, in jiffies.
+   * The newest timestamp, in jiffies, that ssyncd wrote into this kernel row. Any later timestamp
+   * comes from a client packet.
    */
   private long writtenUntil;
 
   /**
-   * Whether the kernel recorded the time of the write instead of the entry's original time, so that
-   * the row expires too late.
+   * Whether the kernel stamped this row with the time at which ssyncd wrote it, instead of the time
+   * of the client's last packet. The kernel then keeps matching the row for too long.
    */
   private boolean hasWriteTimestamp;
 
@@ -48,8 +48,8 @@ final class CachedRecentRow {
   }
 
   /**
-   * Records that the row represents {@code entry}, but carries the time of a write instead of the
-   * entry's original time.
+   * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
+   * is the time at which the row was written, not the time of the client's last packet.
    */
   void markWrittenWithCurrentTime(RecentEntry entry) {
     written = entry;
@@ -57,22 +57,26 @@ final class CachedRecentRow {
     hasWriteTimestamp = true;
   }
 
-  /** Associates the row with a newer replicated version of the written entry. */
+  /**
+   * Replaces the replicated entry that this kernel row represents with a newer version. The kernel
+   * is not changed.
+   */
   void updateWrittenEntry(RecentEntry entry) {
     written = entry;
   }
 
   /**
-   * Stops treating the row's timestamp as the time of a write, so that the kernel's timestamp
-   * decides its expiry.
+   * Lets the kernel's timestamp decide when this row expires. Until this call, a row that ssyncd
+   * wrote may instead expire by the older timestamp of its replicated entry.
    */
   void clearWriteTimestampFlag() {
     hasWriteTimestamp = false;
   }
 
   /**
-   * Returns the written entry if the row still carries the time of the write instead of the entry's
-   * original time; otherwise null.
+   * Returns the replicated entry that was written into this row, if the row's timestamp is still
+   * the time of that write. Returns null if the kernel restored the original timestamp, or a client
+   * packet has refreshed the row.
    */
   @Nullable RecentEntry entryWithWriteTimestamp(JiffiesWidth width) {
     return hasWriteTimestamp && isUnusedSinceWrite(width) ? written : null;
@@ -92,17 +96,20 @@ final class CachedRecentRow {
   }
 
   /**
-   * Returns whether this member wrote the row, and its current state {@code now} has no later
-   * timestamp.
+   * Returns whether ssyncd wrote this row and no client packet has refreshed it since.
+   *
+   * @param now the row as just read from the kernel
    */
   boolean isUnusedSinceWrite(RecentRow now, JiffiesWidth width) {
     return written != null && width.since(now.lastSeen(), writtenUntil) <= 0;
   }
 
   /**
-   * Converts the changed row {@code now} to a replicated entry. Timestamps that result from this
-   * member's write are replaced with those of the written entry, because an unpatched kernel cannot
-   * store the original timestamps.
+   * Converts a changed kernel row to an entry for replication. An unpatched kernel stamps a row
+   * that ssyncd writes with the time of the write. Those timestamps are replaced here with the
+   * original ones from the written entry.
+   *
+   * @param now the row as just read from the kernel
    */
   RecentEntry toEntry(String table, RecentRow now, JiffiesMoment moment) {
     RecentEntry base = written;

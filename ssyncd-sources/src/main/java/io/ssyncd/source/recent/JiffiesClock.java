@@ -220,18 +220,17 @@ public final class JiffiesClock {
         beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateFirstJiffyStartNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
-        // The counter advanced between the previous reading and this one. The start of a jiffy is
-        // therefore known to within the time between the two readings, which limits the calibration
-        // error.
+        // The jiffies counter advanced between the previous reading and this one, so a tick started
+        // in that interval. The length of the interval is an upper bound for the calibration error.
         result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastReadStartNanos);
       }
       last = next;
       lastReadStartNanos = readStartNanos;
     }
     awaitTick(reader, first);
-    // In a virtual machine on a busy host, all readings of the counter can lag. Estimate that error
-    // by comparing the offset from the first half of the readings with the offset from the second
-    // half.
+    // In a virtual machine on a busy host, the jiffies counter can lag and distort the calibration.
+    // To estimate that error, compare the clock offsets that the first and the second half of the
+    // readings yield.
     result.errorNanos = Math.max(result.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
     return result;
   }
@@ -284,8 +283,9 @@ public final class JiffiesClock {
     }
 
     /**
-     * Returns the {@link System#nanoTime()} at which the first jiffy of this calibration started,
-     * as estimated from one reading. The true start is no later.
+     * Estimates the {@link System#nanoTime()} at which the jiffies counter reached {@code
+     * baseJiffies}, its value at the start of the calibration. The estimate can be too late but
+     * never too early.
      */
     private long estimateFirstJiffyStartNanos(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
@@ -296,7 +296,8 @@ public final class JiffiesClock {
         return true;
       }
       try {
-        // Retry, because a reading also appears late if this thread was descheduled during it.
+        // Read the jiffies counter several times before concluding that it lags, because a single
+        // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
           long late = estimateFirstJiffyStartNanos(reading) - baseNanos;
@@ -306,9 +307,9 @@ public final class JiffiesClock {
             return true;
           }
         }
-        // The jiffies counter is lagging. Keep the current calibration until the lag has lasted for
-        // the maximum duration, because recalibrating during a temporary lag would produce a wrong
-        // offset.
+        // The jiffies counter lags behind its calibrated value. Recalibrate only once the lag has
+        // lasted for maxLagDuration, because calibrating during a temporary lag would produce a
+        // wrong clock offset.
         return observedNanos - inTimeNanos < maxLagDuration.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);

@@ -9,10 +9,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Samples the kernel's jiffies counter in the background, so that the clock is accurately
- * calibrated before a write needs it. A virtual machine on a busy host counts ticks late, and a
- * calibration at such a time was seen to be 22 ms off. Sampling for a minute removes that error. A
- * sample takes 0.3 ms, and is taken every 0.25 s at first and then every 5 s.
+ * Samples the kernel's jiffies counter in the background, so that the {@link JiffiesClock} is
+ * accurate by the time xt_recent entries are written.
+ *
+ * <p>A single calibration is not enough, because a virtual machine on a busy host counts ticks
+ * late. Errors of 22 ms were observed, and a minute of sampling removes them. Samples are taken
+ * every 0.25 s at first and then every 5 s. Each takes 0.3 ms.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -84,10 +84,10 @@ public final class KernelTable {
   }
 
   /**
-   * Clears the row cache because the kernel table was destroyed.
+   * Clears the row cache after the kernel has destroyed the xt_recent table.
    *
-   * @return the addresses of the rows that scans had already found missing before the table was
-   *     destroyed
+   * @return the addresses of the rows that had already disappeared from the table before its
+   *     destruction
    */
   List<RecentAddress> forgetRows() {
     List<RecentAddress> before = new ArrayList<>();
@@ -110,9 +110,11 @@ public final class KernelTable {
   }
 
   /**
-   * Records that this member wrote the table as leader. For as long as the given leadership check
-   * (fence) passes, the kernel table is authoritative: rows deleted from it are also deleted from
-   * the replicated state.
+   * Records that this member, as leader, has written the replicated entries to the kernel table.
+   * From now on, rows that disappear from the table are also deleted from the replicated state.
+   *
+   * @param now a check that passes only while this member remains the leader; once it fails,
+   *     missing rows are no longer treated as deletions
    */
   public void truthFor(WriteOrder.Fence now) {
     leaderFence = now;
@@ -195,9 +197,11 @@ public final class KernelTable {
   }
 
   /**
-   * Stops ssyncd from removing this row from the kernel when its replicated entry expires. Such a
-   * removal is needed only while the row carries the time of ssyncd's write instead of a packet's
-   * time. Called when a packet has refreshed the row, or the row is gone.
+   * Leaves the expiry of this row to the kernel. Called when a client packet has refreshed the row,
+   * or the row is gone.
+   *
+   * <p>Before this call, ssyncd itself removes a row that it wrote once the replicated entry
+   * expires, because the kernel knows only the later time of the write.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);

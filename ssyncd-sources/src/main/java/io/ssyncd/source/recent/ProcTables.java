@@ -97,11 +97,14 @@ public final class ProcTables implements TableFiles {
   }
 
   /**
-   * Keeps the table's /proc file open to detect the table's destruction. Once the last rule that
-   * uses the table is removed, every call on that descriptor fails, even if a table of the same
-   * name is created (proc_reg_llseek in the kernel's fs/proc/inode.c). File attributes cannot show
-   * this, because inode numbers are reused and the times are those of the lookup. The descriptor
-   * pins neither the table nor the module.
+   * Opens the table's /proc file and keeps it open, to detect when the kernel destroys the table.
+   * The kernel does so when the last rule that uses the table is removed. Every call on the open
+   * file then fails, even if a table of the same name is created (proc_reg_llseek in
+   * fs/proc/inode.c).
+   *
+   * <p>File attributes cannot reveal a re-created table, because /proc reuses inode numbers and
+   * sets file times at lookup. The open file does not prevent removing the table or unloading
+   * xt_recent.
    */
   @Override
   public Sight sight(String table) throws IOException {

@@ -35,9 +35,9 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Publishes deletions for the given addresses of a destroyed xt_recent table. Scans had found
-   * their rows missing while the table still existed, so the rows were not merely lost with the
-   * table.
+   * Publishes the deletion of rows that disappeared from an xt_recent table shortly before the
+   * kernel destroyed the table. Rows that were lost with the table itself must not be passed,
+   * because they are restored instead.
    */
   static void publishDeletions(KernelTable table, List<RecentAddress> before, Reporter reporter) {
     for (RecentAddress address : before) {
@@ -60,9 +60,9 @@ final class RecentChangeDetector {
   /**
    * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether this is the poller's first scan of the table. A first scan also publishes
-   *     the deletion of rows that have disappeared from the kernel since this leader wrote the
-   *     table. It does not delete any other replicated entry.
+   * @param first whether this is the first scan of the table since polling started. If so, rows
+   *     that have disappeared from the kernel since this leader wrote the table are also published
+   *     as deletions.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
@@ -79,8 +79,8 @@ final class RecentChangeDetector {
       RecentKey key = new RecentKey(table.name(), row.address().toBytes());
       SessionRecord replicatedRecord = reporter.table().get(key);
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
-        // A TTL of 0 means that no packet created the row. An earlier run of this daemon or an
-        // operator wrote it.
+        // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
+        // daemon before a restart, wrote it through /proc.
         cacheRow(row).markWrittenWithCurrentTime(entry);
         continue;
       }
@@ -121,8 +121,8 @@ final class RecentChangeDetector {
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
-      // Reset each missing row's count of missed scans, so that its deletion is published again. A
-      // deletion that an earlier poller published may not have been committed.
+      // Reset the miss counters so that the deletions of these rows are published again. They may
+      // have been published before polling was restarted, but never committed.
       absent.forEach(gone -> gone.missedScans = 0);
       return publishMissingRowDeletions(absent);
     }
@@ -167,7 +167,8 @@ final class RecentChangeDetector {
     boolean changed = false;
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
-      // A row that no packet has ever touched has a TTL of 0.
+      // Skip rows that show no client traffic. The kernel records an IP TTL of 0 for a row that no
+      // packet has touched.
       if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
         continue;
       }

@@ -47,8 +47,8 @@ final class RecentPoller implements Runnable {
   private boolean writeBackWanted;
 
   /**
-   * The CPU time spent on nested scans, which are the scans of small tables that run while the scan
-   * of another table is paused between two chunks.
+   * The total CPU time spent scanning small tables during pauses in the scan of a large table. It
+   * is subtracted from the measured cost of the large table's scan.
    */
   private long nestedScanCpuNanos;
 
@@ -246,8 +246,8 @@ final class RecentPoller implements Runnable {
         try {
           scanTable(tables.table(name), () -> {});
         } catch (InterruptedException e) {
-          // Restoring the interrupt flag aborts the enclosing table read, which then ends the
-          // poller.
+          // This method runs in the middle of reading another table. Set the interrupt flag again,
+          // so that the other read is aborted too and the polling thread exits.
           Thread.currentThread().interrupt();
           return;
         }
@@ -275,7 +275,8 @@ final class RecentPoller implements Runnable {
       health.look();
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (table.isGone()) {
-        // Discard the scan, because its rows may come from both the old and a re-created table.
+        // The kernel destroyed the table during the scan. Discard the result, because it may mix
+        // rows of the destroyed table and of a new table with the same name.
         tableTracker.invalidate();
         schedule.busy(name, System.nanoTime());
         return;

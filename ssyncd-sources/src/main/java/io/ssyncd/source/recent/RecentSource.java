@@ -103,8 +103,9 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Clears a table in the replicated state, including pending changes, after an operator emptied it
-   * in the kernel. The caller must hold the table's lock. Does nothing if the source is stopped.
+   * Replicates that an operator emptied an xt_recent table in the kernel. The table's replicated
+   * entries are deleted, and its pending changes are discarded. The caller must hold the table's
+   * lock. Does nothing if this source is stopped.
    */
   public synchronized void cleared(String table) {
     RecentPoller current = poller;
@@ -175,8 +176,8 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public SourceStatus status() {
-    // Omit the warnings while this member is not ingesting as leader, because they may be out of
-    // date.
+    // Report warnings only while this member is the leader and polls the tables. At other times,
+    // the stored warnings may be out of date.
     boolean stopped = poller == null || standby;
     return new SourceStatus(
         stopped ? canListTables() : health.connected(),

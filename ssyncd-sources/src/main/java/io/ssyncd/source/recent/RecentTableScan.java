@@ -40,7 +40,8 @@ final class RecentTableScan implements RowHandler {
     maxHits = Math.max(maxHits, row.stamps());
     CachedRecentRow known = table.rows.get(row.address());
     if (known != null && known.missedScans >= RecentChangeDetector.MISSED_SCANS_BEFORE_DELETE) {
-      // The row's deletion was already published, so treat the row as new.
+      // This row was missing from earlier scans, so its deletion was published. It has now
+      // reappeared, so treat it as a new row.
       table.rows.remove(row.address());
       known = null;
     }

@@ -82,12 +82,12 @@ public final class RowView {
   }
 
   /**
-   * Orders the timestamps from oldest to newest. If the index of a maximum-size ring buffer has
-   * wrapped to 0, the kernel prints the newest timestamp only as {@code last_seen}, so that value
-   * is appended.
+   * Orders the row's timestamps from oldest to newest. Also appends {@code lastSeen} if it is newer
+   * than all of them. That happens when a ring buffer of the maximum size has just wrapped around,
+   * because the kernel then omits the newest timestamp from the list.
    *
    * @param index the ring buffer slot that the kernel writes next
-   * @param lastSeen the newest timestamp according to the kernel
+   * @param lastSeen the row's {@code last_seen} field
    */
   void sortTimestamps(int index, long lastSeen) {
     if (stamps.length <= ring.length) {
@@ -103,8 +103,8 @@ public final class RowView {
   }
 
   /**
-   * Sorts the row's timestamps, which the legacy patched xt_recent module can leave out of order.
-   * With other modules, the timestamps are already sorted.
+   * Sorts the row's timestamps in ascending order. This is needed only for the patched xt_recent
+   * module of the legacy C++ ssyncd, which can store them out of order.
    */
   private void sort() {
     for (int i = 1; i < count; i++) {

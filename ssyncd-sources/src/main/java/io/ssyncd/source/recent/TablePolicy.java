@@ -30,8 +30,9 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
   /** How many hits are written per entry on a kernel that cannot restore timestamps. */
   public enum Hits {
     /**
-     * Writes a single hit, so that a rate-limit rule does not block a client for hits that were
-     * really days apart.
+     * Restores each xt_recent entry with one packet timestamp (hit). Restored hits all get the
+     * current time, so several hits that were really days apart could make a rate-limit rule block
+     * the client.
      */
     PRESENCE,
     /** Writes as many hits as the entry had, all with the current time. */

@@ -23,9 +23,9 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * The tick length is not estimated from the uptime while the jiffies counter is within this many
-   * seconds of 2^32. The estimate divides by the time since the counter passed 2^32. That time was
-   * seen to be off by 0.25 s, which matters when it is short.
+   * The tick length is not estimated from the uptime within this many seconds of the moment when
+   * the jiffies counter passes 2^32. The estimate divides by the time since that moment. That time
+   * can be 0.25 s off, so a small divisor would give a large error.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

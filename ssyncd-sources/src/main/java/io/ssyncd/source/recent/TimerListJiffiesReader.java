@@ -22,9 +22,9 @@ final class TimerListJiffiesReader implements JiffiesReader {
   static final int MAX_BYTES = 8 * 1024 * 1024;
 
   /**
-   * The size of the first read of {@code /proc/timer_list}. The kernel formats a CPU's entire
-   * section at once, so a small read is enough to make it sample the jiffies counter. A larger read
-   * would format further sections, which takes 15 ms in an emulated machine.
+   * The size of the first read of {@code /proc/timer_list}. Even this small read makes the kernel
+   * generate the first CPU's entire section, including the jiffies value. A larger read would also
+   * generate the sections of other CPUs, which takes 15 ms in an emulated machine.
    */
   static final int FIRST_BYTES = 256;
 

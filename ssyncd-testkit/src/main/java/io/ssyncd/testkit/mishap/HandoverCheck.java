@@ -12,16 +12,24 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Tests one way of changing the leader while new clients keep arriving. No established client may
- * change its backend, and a new client may do so only if it was first served within one second of a
- * VIP move. A planned handover must move the VIP exactly once. After a planned handover, {@code
- * ssyncdctl status} must exit with 0 on all members within 10 s of the former leader's return to
- * service.
+ * Tests one way of changing the leader while new clients keep arriving. It checks these rules:
+ *
+ * <ul>
+ *   <li>Every established client keeps its backend.
+ *   <li>A new client may change its backend only if it was first served within one second of a VIP
+ *       move.
+ *   <li>A planned handover moves the VIP exactly once.
+ *   <li>After a planned handover, {@code ssyncdctl status} exits with 0 on all members within 10 s
+ *       after the former leader is back in service.
+ * </ul>
  */
 final class HandoverCheck {
   private static final int NEW_CLIENTS_PER_SECOND = 20;
 
-  /** New clients arrive for this long before the handover, and again after it. */
+  /**
+   * How long the test generates new clients before a leadership handover, and again after the
+   * handover.
+   */
   private static final Duration MARGIN = Duration.ofSeconds(2);
 
   private static final Duration NEAR_VIP_MOVE = Duration.ofSeconds(1);

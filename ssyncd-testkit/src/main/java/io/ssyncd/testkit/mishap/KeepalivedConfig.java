@@ -11,9 +11,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Adapts a distribution's example {@code vip-follows-leader.conf} to one balancer. It changes
- * names, addresses and paths, and the values that the example prescribes for each setting of {@code
- * promotion.gate}.
+ * Generates one balancer's keepalived.conf from the example {@code vip-follows-leader.conf} that
+ * ships with ssyncd. It replaces names, addresses and paths. It also adjusts the example to the
+ * ssyncd setting {@code promotion.gate}, which decides whether a member that is not ready may hold
+ * the VIP.
  */
 final class KeepalivedConfig {
   private static final Pattern SCRIPT = Pattern.compile("/etc/keepalived/([\\w-]+)");

@@ -152,10 +152,11 @@ final class MishapCatalog {
   }
 
   /**
-   * Connects to Pound's session socket and disconnects, which also stops Pound's session events on
-   * the daemon's connection. With {@code abandonDump}, the connection requests a session dump and
-   * does not read it, like a killed daemon. Pound then sends no session events until it is
-   * restarted.
+   * Stops Pound from sending session events to ssyncd, by opening and closing a second connection
+   * to Pound's session socket.
+   *
+   * @param abandonDump whether to also request a session dump and leave it unread, as a killed
+   *     daemon would. Pound then sends no session events until it is restarted.
    */
   private static void disruptPoundSessionEvents(Mishap.Target target, boolean abandonDump)
       throws IOException {

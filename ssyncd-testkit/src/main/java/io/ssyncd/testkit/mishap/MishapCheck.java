@@ -82,9 +82,9 @@ final class MishapCheck {
   }
 
   /**
-   * After faults were injected, waits until every member reports the cluster as unhealthy, or until
-   * the cluster has recovered from a transient fault. A timeout is not a failure, because {@link
-   * #checkStatusGuarantee} then tests whether the healthy status is true.
+   * Waits until all members report the injected faults, or until the cluster has recovered from
+   * transient faults. A timeout does not fail the test. A member then still reports a healthy
+   * cluster, and {@link #checkStatusGuarantee} verifies that report with a failover.
    */
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
@@ -94,8 +94,9 @@ final class MishapCheck {
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().sendRequestFromEachClient().isEmpty();
-    // If all faults are transient, first wait for the cluster to recover. The failover is tested
-    // only if a member reports a healthy cluster, so a slow host would otherwise skip that test.
+    // If all faults are transient, first give the cluster time to recover. The failover test that
+    // follows runs only on a cluster that reports itself healthy. Without this wait, that test
+    // would be skipped on a slow host.
     if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
       boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }
@@ -108,8 +109,10 @@ final class MishapCheck {
   }
 
   /**
-   * If any member reports a healthy cluster, checks that clients are served and that they survive a
-   * power failure of the leader. Returns the balancer that was powered off, if any.
+   * Verifies that a healthy status can be trusted. If any member reports a healthy cluster, checks
+   * that clients are served, powers off the leader, and checks that clients keep their backends.
+   *
+   * @return the balancer that was powered off, if any
    */
   private Optional<Balancer> checkStatusGuarantee(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {

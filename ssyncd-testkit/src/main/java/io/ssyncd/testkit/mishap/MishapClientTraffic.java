@@ -42,8 +42,8 @@ final class MishapClientTraffic implements AutoCloseable {
   static final int REGULAR_CLIENTS_PER_KIND = 30;
 
   /**
-   * The time between two requests of long-lived clients to the same farm. Only one client of the
-   * farm sends a request each time.
+   * The interval between background requests to one farm. The farm's long-lived clients take turns,
+   * so only one of them sends a request per interval.
    */
   private static final long PROBE_MILLIS = 100;
 
@@ -278,8 +278,9 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Returns each client's first backend change that matches the filter, since the last {@link
-   * #discardNewClients}.
+   * Returns the recorded cases in which a client was sent to a different backend. For each client,
+   * only the first case that matches the filter is returned. {@link #discardNewClients} clears the
+   * recorded cases.
    */
   List<BackendChange> findBackendChanges(Predicate<BackendChange> filter) {
     Set<String> seen = new HashSet<>();

@@ -72,9 +72,9 @@ final class MishapFarms {
   static Farm poundFarm(List<String> addresses) {
     List<Farm.Backend> backends =
         addresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
-    // Give the Pound service for bulk load a single backend, because Pound then reuses its backend
-    // connections. Opening a connection for each request would cost a third of a CPU core on the
-    // machine that runs both the balancers and the clients.
+    // Give the load-generation service only one backend, so that Pound reuses its backend
+    // connections. With several backends, Pound would open a connection per request, which costs
+    // the test machine a third of a CPU core.
     List<Farm.Backend> bulk =
         List.of(Farm.Backend.of(BACKENDS.get(BACKENDS.size() - 1), BACKEND_PORT));
     List<Farm.Service> services =

@@ -59,8 +59,8 @@ final class MishapRoundRunner implements AutoCloseable {
   }
 
   /**
-   * Returns a healthy testbed, and builds a new one if necessary. An unhealthy cluster fails the
-   * drill, but the remaining rounds still run.
+   * Returns the current test cluster if it is healthy, and otherwise builds a new one. Finding an
+   * unhealthy cluster counts as a test failure, but the remaining rounds still run.
    */
   private MishapTestbed ensureHealthyTestbed() throws IOException, InterruptedException {
     MishapTestbed testbed = current;

@@ -46,8 +46,8 @@ record Options(
   /** The CPU time that the simulated Pound spends on each session that is written to it. */
   enum WriteCost {
     /**
-     * The simulator spends as much CPU time on each written session as the real Pound 2.8a.15,
-     * which copies its whole receive buffer for each session.
+     * Makes the Pound simulator use as much CPU time per written session as the real Pound 2.8a.15.
+     * The real Pound is slow because it copies its entire receive buffer for each session.
      */
     POUND,
     NONE

@@ -8,10 +8,11 @@ import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Lets keepalived track one daemon among several on the same machine. The example keepalived.conf
- * tracks the process name {@code ssyncd}, which all daemons share. This class therefore runs an
- * idle process with a unique name, from the moment the daemon names itself {@code ssyncd} until the
- * daemon exits. Tracking the daemon's command line would report the daemon too early, before it has
+ * Runs an idle, uniquely named process that keepalived can track in place of one ssyncd daemon.
+ * This is needed because all daemons on the test machine have the process name {@code ssyncd}.
+ *
+ * <p>The idle process starts when the daemon sets its process name, and exits with the daemon.
+ * Tracking the daemon's command line would not work: keepalived would see the daemon before it has
  * replaced a stale track file.
  */
 final class ProcessAlias {

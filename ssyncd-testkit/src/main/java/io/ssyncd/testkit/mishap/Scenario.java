@@ -29,8 +29,8 @@ record Scenario(List<Step> steps) {
   }
 
   /**
-   * Generates random scenarios of one or two faults. Every kind of fault is used once as the first
-   * step before any kind is reused as a first step.
+   * Generates random scenarios of one or two faults each. The first faults of the scenarios cycle
+   * through the shuffled fault catalogue, so every fault is covered before one repeats.
    */
   static List<Scenario> generateRandomScenarios(Random random, int rounds) {
     List<Scenario> scenarios = new ArrayList<>();

@@ -68,8 +68,8 @@ final class DatasetWorkload implements Workload {
       assertThat(TestbedRequests.datasetStatus(member).path("generations").findValuesAsText("name"))
           .as("catalogue on %s", member.name())
           .containsExactlyElementsOf(generations.keySet());
-      // Only the newest dataset snapshot must exist, because a member that was down skips the
-      // snapshots that it missed.
+      // Require only the newest dataset snapshot on each member's disk. A member that was down
+      // never receives the snapshots that were taken in the meantime.
       assertThat(testbed.listSnapshotTreesOnDisk(member, generations.keySet()))
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)

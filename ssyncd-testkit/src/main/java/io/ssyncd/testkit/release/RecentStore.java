@@ -36,8 +36,8 @@ final class RecentStore implements RecordStore {
   }
 
   /**
-   * Adds two IPv4 entries and one IPv6 entry. The kernel keeps 100 entries per table by default,
-   * which allows 50 rounds.
+   * Adds two IPv4 entries and one IPv6 entry to the member's xt_recent tables. Call this at most 50
+   * times, because a table holds only 100 entries by default.
    */
   @Override
   public Set<String> add(DaemonMember member, int round) {

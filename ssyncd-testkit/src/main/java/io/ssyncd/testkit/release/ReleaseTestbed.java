@@ -115,8 +115,9 @@ public final class ReleaseTestbed implements AutoCloseable {
             // Use a long election timeout to prevent spurious elections on a busy machine. The
             // tests transfer leadership explicitly, so they need no fast failover.
             .electionTimeout(Duration.ofSeconds(5))
-            // The long deadline lets a new leader finish writing the replicated records to its
-            // Pound and kernel before it starts to replicate local changes.
+            // A new leader first restores the replicated records to its Pound and kernel. Allow 60
+            // s for that, so that the restore finishes before the leader starts to replicate local
+            // changes.
             .addConfigLine("promotion.deadline = 60 s")
             .addConfigLine("cluster.durability = fsync")
             .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
@@ -171,8 +172,8 @@ public final class ReleaseTestbed implements AutoCloseable {
    */
   private List<Host> setUpDisks(
       ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
-    // Set the snapshot interval and retention so high that a test sees only the dataset snapshots
-    // that it requests, and none of them is pruned.
+    // Use a long snapshot interval, so that only the test creates dataset snapshots. Retain many
+    // snapshots, so that none is pruned during the test.
     spec.addConfigLine("data { every = 1 h, min-free = 0 % }")
         .addConfigLine("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
     List<Host> withDisks = new ArrayList<>();

@@ -34,8 +34,9 @@ import java.util.Set;
  */
 public final class UpgradeDrill implements AutoCloseable {
   /**
-   * The rate of new clients. It is low because every step of the drill lists all sessions, and a
-   * slow machine accumulates more of them.
+   * The number of new clients per second. The rate is low because each step of the upgrade test
+   * lists all sessions. On a slow machine, the test runs longer and would accumulate too many
+   * sessions.
    */
   private static final int CLIENTS_PER_SECOND = 10;
 
@@ -84,8 +85,8 @@ public final class UpgradeDrill implements AutoCloseable {
     }
     Distribution old = Distribution.fromDirectory(Path.of(args[0]));
     Distribution next = Distribution.fromDirectory(Path.of(args[1]));
-    // Make the old release the default distribution, which the test kit runs to issue the cluster's
-    // TLS certificates.
+    // Point the test kit at the old release, so that the old release's ssyncd program generates the
+    // cluster's TLS certificates.
     System.setProperty(Distribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
@@ -202,8 +203,8 @@ public final class UpgradeDrill implements AutoCloseable {
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
     fileSet.ifPresent(workload -> workload.change(leader, round));
-    // Capture the acknowledged keys before waiting for the members to converge. A session that is
-    // acknowledged later may not have reached the followers yet, so the next step checks it.
+    // Copy the committed session keys before waiting for the members to converge. A session that is
+    // committed after the wait may not have reached the followers, and would wrongly count as lost.
     Set<String> acknowledged = sessions.keys();
     cluster.awaitConvergence();
     for (DaemonMember member : cluster.members()) {
@@ -225,9 +226,9 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Restores the saved snapshot file and the first file set version, both written by the old
-   * release. Then verifies that no test record is missing, because a restore must keep the records
-   * that were used after the snapshot was saved.
+   * Restores two backups that the old release wrote: the saved snapshot file and the first version
+   * of the file set. Then verifies that all test records still exist. Records used after the
+   * snapshot was saved must survive the restore.
    */
   private void restoreOldState(Path savedTable) {
     cluster

@@ -91,7 +91,8 @@ public enum ControlAccessRole {
       Object user = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
       return user.equals(0) || user.equals(Files.getAttribute(mainSocket, "unix:uid"));
     } catch (IOException e) {
-      // The socket is missing or inaccessible. The connection attempt will report the exact error.
+      // The socket file is missing or inaccessible. Ignore the error here, because the later
+      // attempt to connect to the socket reports it.
       return false;
     }
   }

@@ -80,10 +80,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
   }
 
   /**
-   * Checks that the client may add sessions to the cluster, as an import or a snapshot restore
-   * does. Some session keys are secret because they contain passwords. A client that may not see
-   * them could otherwise test a guess by adding it as a session and checking whether the session
-   * count grows.
+   * Checks that the control client may add sessions, as an import or a snapshot restore does.
+   * Adding sessions can reveal secret session keys, which contain passwords: a client could add a
+   * guessed key and see whether the session count grows.
    *
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */

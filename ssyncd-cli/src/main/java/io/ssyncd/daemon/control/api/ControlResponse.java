@@ -21,11 +21,11 @@ public interface ControlResponse {
   }
 
   /**
-   * Marks this response as a stream that runs until the client disconnects, which allows eviction
-   * at the connection limit.
+   * Marks this response as a stream that runs until the client disconnects. If the control socket
+   * reaches its connection limit, it may end such a stream to admit a new client.
    *
-   * @param onEviction called once, on another thread, when a newer client needs the connection
-   *     slot; must make the response finish
+   * @param onEviction called once, on another thread, to end the stream; must make the response
+   *     finish
    */
   default void markLongLived(Runnable onEviction) {}
 
@@ -48,8 +48,9 @@ public interface ControlResponse {
   void flush() throws IOException;
 
   /**
-   * Returns whether the client has sent bytes after its request, which asks the handler to stop
-   * streaming and send the result. Consumes such bytes from the socket without blocking.
+   * Returns whether the client has asked the handler to stop streaming and send the result. The
+   * client asks by sending any bytes after its request. This method discards those bytes and does
+   * not block.
    *
    * @throws IOException if the connection is broken
    */

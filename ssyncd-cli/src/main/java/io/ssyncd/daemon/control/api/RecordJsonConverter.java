@@ -13,9 +13,11 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts records and their keys to JSON, preferring the local proxy's names for services and
- * backends. Secret keys are not hidden here; {@link SecretRedactor} does that. The {@code name}
- * field holds an alias that is safe to show in place of a secret key.
+ * Converts records and their keys to JSON. Services and backends are named as in the local proxy's
+ * configuration where possible.
+ *
+ * <p>The output may contain secret session keys, so use {@link SecretRedactor} for output to a
+ * client. The JSON field {@code name} holds an alias that is safe to show in place of a secret key.
  *
  * @param localView maps replicated records to the local proxy's services and backends
  */
@@ -55,8 +57,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the alias that reports show in place of a session key. A record can identify its Pound
-   * service by a label or by its position in pound.cfg; both forms give the same alias.
+   * Returns the opaque alias that reports show in place of a session key. The alias is the same
+   * whether the key refers to its Pound service by label or by position in pound.cfg.
    */
   public String keyAlias(SessionKey key) {
     return KeyName.of(localView.here(key).orElse(key));

@@ -19,15 +19,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hides secret session keys from the client of one control request. A key is secret if its Pound
- * service identifies clients by password, or if this host does not know the service's session type.
- * Handlers must use this class to show, compare or sort keys.
+ * Hides secret session keys in the response to one control request. Handlers must use this class to
+ * show, compare or sort keys.
  *
- * <ul>
- *   <li>A secret key is output as null, unless an authorized client sends {@code "reveal":true}.
- *       The {@code name} field still identifies the session.
- *   <li>For an unauthorized client, a secret key never matches a search text.
- * </ul>
+ * <p>A key is secret if its Pound service identifies clients by password. A key is also treated as
+ * secret if this host does not know the service's session type.
+ *
+ * <p>In JSON, a secret key is replaced by null, and the {@code name} field holds an alias for the
+ * session. An authorized client can get the real key by sending {@code "reveal":true}. Searches by
+ * an unauthorized client never match a secret key.
  */
 public final class SecretRedactor {
   private static final Logger log = LoggerFactory.getLogger(SecretRedactor.class);
@@ -152,9 +152,9 @@ public final class SecretRedactor {
    * @param equal whether the search text equals the session key
    */
   public boolean isMatchPermittedForClient(SessionKey key, boolean equal) {
-    // Record that a secret key was skipped even if the key does not equal the search text. The
-    // response reports skipped keys, so recording only matches would confirm a guessed key to an
-    // unauthorized client.
+    // The response tells the client whether the search skipped any secret key. Set that flag for
+    // non-matching secret keys too. Otherwise the flag would tell an unauthorized client that it
+    // had guessed a key correctly.
     if ((equal || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;
@@ -173,9 +173,9 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns the function that formats checksums of the replicated state for this client. If the
-   * state contains secret session keys that the client may not see, the function replaces each
-   * checksum with an opaque alias, because the real checksum could confirm a guessed key. Aliases
+   * Returns a function that converts a checksum of the replicated state to the text that this
+   * client may see. A real checksum could confirm a guessed session key. The function therefore
+   * returns an opaque alias if the state contains secret keys that the client may not see. Aliases
    * are stable until the daemon restarts.
    */
   public UnaryOperator<String> digestFormatter(TableView table) {

@@ -11,8 +11,9 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * Delays a request until this member knows a leader, because scripts query the role immediately
- * after starting the daemon. From 10 s after startup, requests are passed on without waiting.
+ * Wraps a handler, and delays its requests until this member knows the Raft leader. The delay helps
+ * scripts that query the member's role immediately after starting the daemon. Requests are delayed
+ * only during the first 10 s after startup.
  */
 public final class LeaderAwaitingHandler implements ControlHandler {
   private static final Duration STARTUP_WAIT = Duration.ofSeconds(10);

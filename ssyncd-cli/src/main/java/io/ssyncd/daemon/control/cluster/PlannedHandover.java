@@ -37,11 +37,11 @@ final class PlannedHandover {
   private long lastStepNanos;
 
   /**
-   * Reads the handover options from a request.
+   * Creates a leadership handover with the options of a control request.
    *
    * @param extraHandoverTime the extra time that services such as datasets need for a handover
-   * @param request may contain {@code force} and {@code timeoutSeconds}, which applies to each wait
-   *     separately
+   * @param request may contain {@code force} and {@code timeoutSeconds}; each phase of the handover
+   *     gets the full timeout
    */
   PlannedHandover(SyncNode node, Duration extraHandoverTime, ObjectNode request) {
     this.node = node;
@@ -62,11 +62,11 @@ final class PlannedHandover {
   }
 
   /**
-   * Transfers leadership once the target has caught up.
+   * Waits until the target member has caught up, then transfers leadership to that member.
    *
-   * @param member the target; null for the best other member
-   * @throws LogUnavailableException if the target is less ready than the leader, does not catch up
-   *     in time, or does not take leadership
+   * @param member the name of the target member, or null to choose the most suitable one
+   * @throws LogUnavailableException if the target is less ready to serve clients than the current
+   *     leader, does not catch up in time, or does not become leader
    */
   void transferLeadership(@Nullable String member, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
@@ -111,10 +111,11 @@ final class PlannedHandover {
   }
 
   /**
-   * Gives up leadership if this member is the leader, and waits until another member serves.
+   * Gives up leadership if this member is the leader. Then waits until another member is the leader
+   * and serves clients.
    *
    * @return the name of the new leader
-   * @throws LogUnavailableException if no other member serves in time
+   * @throws LogUnavailableException if no other member takes over in time
    */
   String handOverAndAwaitSuccessor(ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {

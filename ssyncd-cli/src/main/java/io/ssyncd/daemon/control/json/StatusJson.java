@@ -74,9 +74,9 @@ public final class StatusJson {
   }
 
   /**
-   * Returns the exit code of {@code ssyncdctl status} and {@code health}. If there is a quorum, the
-   * code depends only on this member's warnings. The other members need no separate check, because
-   * a member that is unreachable, lagging or not ready raises a warning on every member.
+   * Returns the exit code of {@code ssyncdctl status} and {@code health}. The code depends on
+   * whether a quorum exists and on this member's warnings. Those warnings also cover the other
+   * members, because every member warns about any member that is unreachable, lagging or not ready.
    */
   public static int exitCode(NodeStatus status) {
     if (!status.quorum()) {

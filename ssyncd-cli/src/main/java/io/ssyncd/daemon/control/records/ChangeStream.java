@@ -26,16 +26,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams changes of the replicated state to one {@code ssyncdctl watch} client in log order. Each
- * change is one JSON item with the log {@code index} and an {@code op} of put, delete, clear or
- * restored.
+ * Streams changes of the replicated state to one {@code ssyncdctl watch} client, in log order. Each
+ * change is a JSON item with the fields {@code index} (the log index) and {@code op} (put, delete,
+ * clear or restored).
  *
- * <p>An item with only the index is sent for a log entry with no matching change, and as a
- * heartbeat every {@link #HEARTBEAT_INTERVAL}. If the client's search skips secret session keys for
- * lack of permission, the client is told so once, in an item of this kind.
+ * <p>An item without a change carries only the log index. Such an item is sent for a log entry that
+ * does not match the client's filter, and as a heartbeat every {@link #HEARTBEAT_INTERVAL}. One
+ * such item also notifies the client if its search skipped secret session keys.
  *
- * <p>At most {@value #MAX_QUEUED_CHANGES} changes are queued. A client that falls further behind
- * receives an error and is disconnected.
+ * <p>A client that falls more than {@value #MAX_QUEUED_CHANGES} changes behind receives an error
+ * and is disconnected.
  */
 final class ChangeStream implements TableListener {
   /** The maximum number of changes queued for one client. */
@@ -55,13 +55,13 @@ final class ChangeStream implements TableListener {
   private volatile boolean evicted;
 
   /**
-   * Creates a stream for one client.
+   * Creates a change stream for one client.
    *
    * @param filter selects the changes to send
    * @param redactor hides secret session keys
-   * @param existsUnderOtherKey tests whether a deleted session was only moved to another key, in
-   *     which case the deletion is not reported. A session moves, for example, when its key starts
-   *     to identify the Pound service by label instead of by position in pound.cfg.
+   * @param existsUnderOtherKey tests whether a deleted session still exists under a new key; such a
+   *     deletion is not sent. A key changes, for example, when it switches from the Pound service's
+   *     position in pound.cfg to the service's label.
    */
   ChangeStream(
       ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {
@@ -115,8 +115,8 @@ final class ChangeStream implements TableListener {
    */
   void evict() {
     evicted = true;
-    // Queue a dummy entry to wake the streaming thread, so that it notices the eviction
-    // immediately.
+    // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
+    // so that it ends the stream immediately.
     queue.add(AppliedEntry.ofEntry(0, null));
   }
 

@@ -17,15 +17,16 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Handles the {@code write} request in pair mode (two members without a configuration file), with
- * the behavior that failover scripts for the legacy C++ ssyncd expect.
+ * Handles the {@code write} request, which restores replicated records into Pound or the kernel, in
+ * pair mode (two members without a configuration file). The handler behaves as failover scripts for
+ * the legacy C++ ssyncd expect:
  *
  * <ul>
- *   <li>Without a quorum, which needs both members, records are restored from the local replica, as
- *       with {@code --last-known}.
- *   <li>Nothing is written to a Pound whose sessions this member is replicating. The request
- *       succeeds if that Pound already has every session.
- *   <li>If there are no records to write, the request succeeds even if replication was never
+ *   <li>If the other member is down, there is no quorum. The records then come from the local
+ *       replica, as with {@code --last-known}.
+ *   <li>If this member is currently replicating sessions from its Pound, nothing is written to that
+ *       Pound. The request still succeeds if the Pound already has every session.
+ *   <li>If there are no records to write, the request succeeds, even if replication was never
  *       started.
  * </ul>
  */
@@ -74,8 +75,9 @@ public final class PairModeWriteHandler implements ControlHandler {
   }
 
   /**
-   * Returns whether the request names no single farm or table, and the requested record kinds have
-   * no records and are not being replicated.
+   * Returns whether the write request has nothing to do. That is the case if the request covers
+   * whole record kinds rather than one farm or table, and those kinds have neither records nor
+   * running replication.
    */
   private boolean hasNothingToWrite(WriteRequest writeRequest) {
     return writeRequest.scope() == null

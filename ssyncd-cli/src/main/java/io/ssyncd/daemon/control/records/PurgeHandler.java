@@ -77,9 +77,9 @@ public final class PurgeHandler implements ControlHandler {
   }
 
   /**
-   * Returns the purged tables and maps whose local entries ssyncd cannot delete, so that the
-   * response can name them. Pound farms are left out, because the manual already says that Pound
-   * keeps purged sessions until they expire.
+   * Returns the kernel tables and maps that keep their entries after a purge, because ssyncd cannot
+   * delete from them. The response lists them for the operator. Pound also keeps purged sessions
+   * until they expire, but its farms are not listed, because the manual documents this.
    */
   private static List<Scope> findScopesWithoutLocalDelete(
       PurgeReport report, ConfiguredRecordKinds kinds) {

@@ -39,12 +39,13 @@ final class RecordDisplayOrder {
   }
 
   /**
-   * A record with the values by which it is sorted.
+   * A record together with its sort keys.
    *
-   * @param name the alias of a hidden session key, or null if the key is shown
-   * @param key the record's key, with its Pound service identified as in the local pound.cfg.
-   *     Replicated keys identify a service either by label or by position, and would otherwise sort
-   *     inconsistently.
+   * @param name the alias that is shown in place of a secret session key, or null if the key itself
+   *     is shown
+   * @param key the record's key, normalized to identify the Pound service as the local pound.cfg
+   *     does. Normalizing keeps the order consistent, because a replicated key may use either the
+   *     service's label or its position.
    */
   private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
       implements Comparable<SortableRecord> {
@@ -61,8 +62,8 @@ final class RecordDisplayOrder {
 
   /**
    * Sorts records by farm or table, then by service, then by key. Records with a secret session key
-   * come last and are sorted by the key's alias. If they were sorted by the real key, a client
-   * could discover that key by binary search, by inserting keys of its own and watching the order.
+   * come last, and are sorted by the key's alias. Sorting them by the real key would leak that key:
+   * a client could insert its own keys and find the secret by binary search.
    */
   static List<SessionRecord> sortForDisplay(
       Collection<SessionRecord> records, SecretRedactor redactor) {
@@ -87,9 +88,8 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter json) {
-    // Group the records in two passes. The first pass uses the service identifier stored in each
-    // record, so that the second pass looks up the service in the local proxy configuration once
-    // per group instead of once per session.
+    // First group the records by the service identifier that they store. The second pass then needs
+    // only one lookup in the local proxy configuration per group, instead of one per session.
     Map<ServiceKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

@@ -107,8 +107,8 @@ final class SearchTerm {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
-    // Searching for an IP address needs no permission check, because a secret key (Base64
-    // credentials) never looks like an IP address.
+    // Skip the permission check for secret session keys if the search text is an IP address. A
+    // secret key consists of Base64 credentials, so it can never equal an IP address.
     return address != null ? equal : !aliasOnly && redactor.isMatchPermittedForClient(key, equal);
   }
 

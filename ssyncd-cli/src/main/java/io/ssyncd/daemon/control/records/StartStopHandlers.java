@@ -51,15 +51,17 @@ public final class StartStopHandlers {
   }
 
   /**
-   * Commits the start or stop operation to the Raft log and sends the response. The response field
-   * {@code first} is true if nothing of this record kind was being replicated before; ssyncdctl
-   * needs it to imitate the output of the legacy C++ tool.
+   * Commits the start or stop operation to the Raft log, and sends the response.
+   *
+   * <p>The response has a boolean field {@code first}, which is true if no replication of this
+   * record kind was running before the request. ssyncdctl uses the field to print the same message
+   * as the legacy C++ tool.
    */
   private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    // Use the replicated state to tell whether this record kind is already being replicated. The
-    // local connections to Pound and the kernel cannot tell, because they open and close only after
-    // a delay.
+    // Look in the replicated state to find out whether this record kind is already being
+    // replicated. The state of the local connections to Pound and the kernel would be misleading,
+    // because they open and close with a delay.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterCall.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));

@@ -29,7 +29,10 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   /** The number of buffered response bytes at which the buffer is sent to the client. */
   private static final int CHUNK_BYTES = 32 * 1024;
 
-  /** The number of bytes that {@link #isStopRequested} reads and discards per call. */
+  /**
+   * The size of the buffer into which {@link #isStopRequested} reads. A client asks to stop a
+   * streamed response by sending arbitrary bytes, which are discarded.
+   */
   private static final int STOP_SIGNAL_BUFFER_BYTES = 64;
 
   private static final Logger log = LoggerFactory.getLogger(ControlConnection.class);
@@ -45,7 +48,10 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    */
   private volatile long waitingSince;
 
-  /** The bytes that were read together with the request line but follow its newline. */
+  /**
+   * The start of the request body: the bytes after the request line's newline that arrived in the
+   * same socket read.
+   */
   private ByteBuffer bytesAfterRequest = ByteBuffer.allocate(0);
 
   /** True until the request line has been read. */

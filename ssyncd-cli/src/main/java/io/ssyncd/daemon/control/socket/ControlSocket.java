@@ -32,10 +32,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Listens on the Unix control socket of one {@link ControlAccessRole} and passes permitted requests
- * to {@link ControlRequestDispatcher}. Each connection has its own thread, with at most {@value
- * #MAX_CONNECTIONS} at once. At the limit, a long-lived response, such as a forgotten {@code
- * ssyncdctl watch}, is evicted to admit a new client.
+ * Listens on the Unix control socket of one {@link ControlAccessRole}, and passes permitted
+ * requests to {@link ControlRequestDispatcher}.
+ *
+ * <p>Each connection has its own thread. If {@value #MAX_CONNECTIONS} connections are open, a
+ * long-running stream, such as a forgotten {@code ssyncdctl watch}, is closed to admit a new
+ * client.
  */
 public final class ControlSocket implements AutoCloseable {
   /**
@@ -180,7 +182,8 @@ public final class ControlSocket implements AutoCloseable {
       if (line.isEmpty()) {
         return;
       }
-      // Check the limit again, because other clients may have disconnected since the accept.
+      // If the connection limit was exceeded when this connection was accepted, check the limit
+      // again. Other clients may have disconnected in the meantime.
       if (!withinLimit && !isWithinConnectionLimit() && !evictOldestStream()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,
@@ -234,8 +237,8 @@ public final class ControlSocket implements AutoCloseable {
   }
 
   /**
-   * Evicts the oldest connection with a long-lived response. Returns false if there is no such
-   * connection.
+   * Frees a connection slot by ending the oldest long-running stream, such as {@code ssyncdctl
+   * watch}. Returns false if no such stream is open.
    */
   private boolean evictOldestStream() {
     synchronized (open) {

@@ -144,9 +144,9 @@ final class ControlSocketFile {
   }
 
   /**
-   * Lets all users enter the socket's directory (o+x), if the daemon owns the directory. This is
-   * needed because the control sockets in the directory belong to different Unix groups, while the
-   * directory can have only one group. Each socket's own mode still restricts access.
+   * Lets all users enter the socket's directory (o+x), if the daemon owns the directory. Group
+   * permissions on the directory are not enough, because the control sockets inside belong to
+   * several Unix groups. Each socket's own mode still restricts access.
    */
   private static void makeDirectoryTraversable(Path socket, ControlAccessRole role)
       throws IOException {
@@ -155,8 +155,8 @@ final class ControlSocketFile {
       return;
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
-      // Leave the mode unchanged, because the daemon does not own the directory. The daemon later
-      // logs a warning if the socket's group cannot enter the directory.
+      // The daemon does not own the socket's directory, so leave the directory's permissions
+      // unchanged. A later check logs a warning if the socket's group cannot enter the directory.
       return;
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;

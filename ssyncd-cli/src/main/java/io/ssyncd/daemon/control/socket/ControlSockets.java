@@ -56,8 +56,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        // Failing to remove the stale socket is not fatal, because no group is configured for this
-        // role and the daemon does not use the path.
+        // Only log the failure to remove a leftover socket file. The daemon does not need this
+        // path, because no Unix group is configured for the socket's access role.
         log.warn("{}", e.getMessage());
       }
     }

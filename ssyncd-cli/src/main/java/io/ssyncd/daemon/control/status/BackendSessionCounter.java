@@ -102,8 +102,9 @@ final class BackendSessionCounter {
   }
 
   /**
-   * Builds one JSON row per backend. Records can identify the same backend in several ways, such as
-   * by label or by position in pound.cfg; their counts are added up in one row.
+   * Builds one JSON row with the session count for each backend. Records may refer to the same
+   * backend in different ways, such as by label or by position in pound.cfg. Such records are
+   * counted in the same row.
    */
   private BackendRows toDisplayRows(RecordJsonConverter converter) {
     Map<BackendKey, Long> sessions = new HashMap<>();

@@ -59,8 +59,8 @@ public final class StatusHandlers {
 
   private void handleMode(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
-    // A witness (a member that only votes) never reports "master". If a witness wins an election,
-    // it only transfers leadership to a load balancer.
+    // Report "master" only for a leader that is not a witness. A witness is a member that only
+    // votes; if it wins an election, it just passes leadership on to a load balancer.
     boolean master =
         status.role().equals("leader")
             && status.members().stream()

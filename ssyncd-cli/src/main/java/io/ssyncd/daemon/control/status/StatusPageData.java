@@ -65,8 +65,8 @@ public final class StatusPageData {
           "keepalived");
 
   /**
-   * Limits the counting of sessions per backend to about 1% of one CPU: the pause before the next
-   * count is the duration of the last count multiplied by this factor.
+   * The ratio of the pause between two counts of the sessions per backend to the duration of one
+   * count. A ratio of 100 limits the counting to about 1% of one CPU.
    */
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 
@@ -167,9 +167,9 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns a member's replication lag in milliseconds, or -1 if unknown. The measured lag stops
-   * growing after about 30 s, so for an unreachable member the time since its last contact is used
-   * if that is larger.
+   * Returns a member's replication lag in milliseconds, or -1 if the lag is unknown. The regular
+   * lag measurement is capped at about 30 s. For an unreachable member, the method therefore
+   * returns the time since the last contact if that time is longer.
    */
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();
@@ -180,8 +180,9 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns the redacted warnings. Related warnings share a {@code group} number, and the root
-   * cause comes first in each group.
+   * Returns the member's warnings as JSON, with sensitive details removed. Warnings with a common
+   * cause have the same number in their {@code group} field. The root cause comes first in each
+   * group.
    */
   private static ArrayNode warnings(NodeStatus status) {
     ArrayNode warnings = JsonNodeFactory.instance.arrayNode();
@@ -226,14 +227,16 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns the current value of each time series in the status page's charts.
+   * Returns the current value of each time series in the status page's charts. Each map key is a
+   * list that identifies one series:
    *
-   * <p>A record count is keyed by the list [record kind, farm or table, service, backend], or by
-   * the first elements of that list for a subtotal. With millions of records, backend counts may be
-   * a minute old.
-   *
-   * <p>A member's replication lag in milliseconds is keyed by ["behind", member name], and is -1 if
-   * unknown.
+   * <ul>
+   *   <li>[record kind, farm or table, service, backend] gives a record count. With millions of
+   *       records, this count may be a minute old.
+   *   <li>A prefix of that list gives a subtotal.
+   *   <li>["behind", member name] gives the member's replication lag in milliseconds, or -1 if the
+   *       lag is unknown.
+   * </ul>
    */
   public Map<List<String>, Long> chartMetrics() {
     Map<List<String>, Long> all = new HashMap<>();

@@ -3,9 +3,11 @@ package io.ssyncd.log.atomix.base;
 import java.time.Duration;
 
 /**
- * Detects that a peer has been out of contact for longer than a timeout. The timer restarts if the
- * thread that checks it was itself stalled, such as while the log is replayed at startup. Messages
- * may then be waiting in that thread's queue, so a stall is no evidence of lost contact.
+ * Detects that a peer has been out of contact for longer than a timeout.
+ *
+ * <p>The timer restarts if the thread that polls the timer was stalled, for example by the log
+ * replay at startup. The peer's messages may have been waiting unprocessed during the stall, so the
+ * stall does not prove that contact was lost.
  *
  * <p>Not thread-safe.
  */

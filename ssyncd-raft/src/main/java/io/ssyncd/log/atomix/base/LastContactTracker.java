@@ -67,9 +67,9 @@ public final class LastContactTracker {
   }
 
   /**
-   * Records this member's commit index while it is the leader. A new leader inherits its first
-   * commit index from an earlier term, so only a later increase proves that it has committed an
-   * entry in its own term.
+   * Records this member's commit index while it is the leader. The first value in a term does not
+   * count as commit progress, because a new leader inherits that index from an earlier term. Only a
+   * later increase counts.
    */
   public void recordOwnCommitAsLeader(long leaderTerm, long index) {
     recordCommit(leaderTerm, index, /* committedInTerm= */ false);

@@ -18,9 +18,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /**
- * Holds the local Raft server's request handlers, so that this member can call them directly. The
- * server forwards requests to the leader where necessary. Atomix's network client is not used,
- * because it would need timeouts of several seconds to detect a hung server.
+ * Holds the request handlers of the Raft server in this process, so that this member can submit
+ * requests by a direct method call. The server forwards requests to the leader where necessary.
+ *
+ * <p>This replaces Atomix's network client, which takes several seconds to detect a hung server.
  */
 public final class LocalServer {
   public volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =

@@ -40,8 +40,8 @@ public final class ProbeHistory {
   }
 
   /**
-   * Returns whether probes have succeeded in this direction, but not in the opposite one, for at
-   * least {@link #ONE_WAY_NANOS}.
+   * Returns whether the link has been one-way for at least {@link #ONE_WAY_NANOS}: the probes in
+   * this history succeed, and the probes in the {@code opposite} direction fail.
    */
   public boolean worksWhileOppositeDirectionFails(ProbeHistory opposite, long now) {
     return hasRecentSuccess(now)

@@ -42,8 +42,8 @@ public sealed interface ProposalResponse {
   record ClientSessionExpired(String reason) implements ProposalResponse {}
 
   /**
-   * The request cannot succeed in the current Raft client session, although it may have been
-   * applied.
+   * A failure that a retry in the same Raft client session cannot fix. The outcome is unknown: the
+   * state machine may have applied the request.
    */
   record Failure(String reason) implements ProposalResponse {}
 }

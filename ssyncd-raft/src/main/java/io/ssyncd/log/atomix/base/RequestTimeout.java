@@ -11,7 +11,10 @@ public final class RequestTimeout {
 
   private RequestTimeout() {}
 
-  /** Returns twice the election timeout, but at least one second. */
+  /**
+   * Returns the timeout for a Raft request to another member: twice the election timeout, but at
+   * least one second.
+   */
   public static Duration forElectionTimeout(Duration electionTimeout) {
     Duration twice = electionTimeout.multipliedBy(2);
     return twice.compareTo(MINIMUM) < 0 ? MINIMUM : twice;

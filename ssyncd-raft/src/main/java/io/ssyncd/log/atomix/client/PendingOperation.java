@@ -46,8 +46,9 @@ public final class PendingOperation {
   }
 
   /**
-   * Creates a read barrier. It may overtake queued proposals, because it only needs to follow
-   * entries that were already acknowledged.
+   * Creates a read barrier, which is a no-op command that lets a later read see all acknowledged
+   * writes. The barrier goes to the front of the queue, because queued proposals are not
+   * acknowledged yet and need not precede it.
    */
   public static PendingOperation forReadBarrier(Duration timeout) {
     return new PendingOperation(StateMachineService.BARRIER, new byte[0], true, timeout);

@@ -14,17 +14,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Queues this member's proposals and submits them through one Raft client session, with at most one
- * request in flight.
+ * Queues this member's proposals and submits them as commands through one Raft client session. The
+ * cluster applies each command sequence number only once, so a retry is always safe (Ongaro's
+ * dissertation, section 6.3).
  *
- * <p>The cluster applies each command sequence number once, so a command can always be retried
- * (Ongaro's dissertation, section 6.3). Atomix's sequence counter on the leader is neither
- * replicated nor synchronised. It can lag with concurrent requests or after a leader change, which
- * blocks the next command forever. Requests are therefore sent one at a time, and a keep-alive
- * resets the counter whenever the leader may have changed.
+ * <p>At most one request is in flight, because of an Atomix defect. The leader keeps a counter of
+ * the expected sequence number, which is neither replicated nor synchronised. Concurrent requests
+ * or a leader change can leave that counter too low, and the next command then blocks forever. A
+ * keep-alive request resets the counter, so one is sent whenever the leader may have changed.
  *
- * <p>A command that timed out may still be in a log. Its client session is closed before the next
- * command is sent, so it is applied either before later commands or never.
+ * <p>A command that timed out may still be committed later. The client session is therefore closed
+ * before the next command is sent, so that commands are never applied out of order.
  *
  * <p>All state except the {@link ProposalQueue} is confined to the proposal thread.
  */

@@ -61,8 +61,8 @@ final class ProposalQueue {
         each.remove();
         expired.add(operation);
       } else if (!operation.urgent) {
-        // Stop at the first non-urgent operation that is not overdue. The operations behind it were
-        // queued later, so their deadlines have not passed either.
+        // Non-urgent operations are queued in arrival order. This one has not timed out, so the
+        // newer operations behind it have not timed out either.
         break;
       }
     }

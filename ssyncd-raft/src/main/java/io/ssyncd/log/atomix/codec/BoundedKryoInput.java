@@ -111,8 +111,8 @@ final class BoundedKryoInput extends Input {
     // means that a length is present, and bit 0x40 that the length continues in further bytes.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      // The first byte held the low six bits of the length, so the remaining bits are shifted by 6.
-      // Kryo stores the character count plus one, so 1 is subtracted.
+      // Rebuild the string's character count from Kryo's encoding. The varint holds the bits above
+      // the low six, hence the shift. Kryo stores the count plus one, hence the subtraction.
       deductFromLengthBudget(((long) readVarInt(true) << 6) - 1);
       position = start;
     }

@@ -94,12 +94,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The Kryo type registrations for Raft messages and files, in the same order as in Atomix 3.1.12
- * (Namespaces, RaftNamespaces). Atomix's own lists fail to load on a JVM with strong encapsulation,
- * because Kryo reflects on JDK classes that are listed but never sent.
+ * Registers the classes in Raft messages and files with Kryo, in the same order as Atomix 3.1.12
+ * does (Namespaces, RaftNamespaces). Atomix's own registrations cannot be used, because they
+ * include JDK classes that are never sent and on which a JVM with strong encapsulation forbids
+ * reflection.
  *
- * <p>The resulting type IDs are stored on disk and sent over the network. Never reorder, insert or
- * remove a registration.
+ * <p>The order determines the type IDs, which are stored on disk and sent over the network. Never
+ * reorder, insert or remove a registration.
  */
 public final class RaftTypes {
   private static final int FIRST_PROTOCOL_TYPE_ID = 500;

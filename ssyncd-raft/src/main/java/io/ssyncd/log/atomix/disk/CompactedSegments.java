@@ -11,10 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Moves the deletion of compacted log segments off the Raft thread. Atomix 3.1.12 rereads and
- * deletes each segment on that thread, which stalls the member for 0.1 to 0.3 s with a 256 MB log.
- * This class first renames the segments and erases their first entry, so that Atomix finishes
- * immediately. Another thread deletes the renamed files.
+ * Deletes compacted log segments without blocking the Raft thread.
+ *
+ * <p>Atomix 3.1.12 rereads and deletes each segment on the Raft thread, which takes 0.1 to 0.3 s
+ * for a 256 MB log. This class renames each segment file and makes it appear empty beforehand, so
+ * that Atomix has nothing to read or delete. Another thread then deletes the renamed files.
  */
 public final class CompactedSegments {
   private static final String SUFFIX = ".replaced";

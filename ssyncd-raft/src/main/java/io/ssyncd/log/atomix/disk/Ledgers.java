@@ -37,8 +37,9 @@ public record Ledgers(VoteLedger votes, AckLedger acks) implements AutoCloseable
   }
 
   /**
-   * Throws if the named file is missing although log segments exist. The file is created before the
-   * log, so it must have been lost.
+   * Throws if the vote file or acknowledgement file with this name is missing although log segments
+   * exist. Both files are created before the first segment, so a missing file means that data was
+   * lost.
    */
   private static void requireFileIfLogExists(Path directory, String name)
       throws LogRefusedException {

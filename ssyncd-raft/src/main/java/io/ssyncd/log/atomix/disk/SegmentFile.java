@@ -122,9 +122,9 @@ record SegmentFile(
         index++;
       }
     } catch (EOFException e) {
-      // The file ended without an end marker, so the segment is either full or truncated. This is
-      // not an error here, because LogCheck detects lost entries by comparing the last index with
-      // the acknowledged one.
+      // The segment file ended without an end marker, so it is either full or truncated. Report no
+      // problem for the segment. The startup verification detects a truncation later, by comparing
+      // the log's last index with the last acknowledged index.
       return new SegmentFile(path, first, index, offset, null);
     }
   }

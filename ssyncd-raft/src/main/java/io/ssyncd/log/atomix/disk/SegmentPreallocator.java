@@ -13,11 +13,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the space after the end of the newest log segment allocated and zeroed, for two reasons.
- * First, Atomix writes through a mapping of a sparse file, so a full disk would cause SIGBUS;
- * preallocation raises an {@link IOException} earlier. Second, Atomix truncates by zeroing only
- * eight bytes. A new entry could then end exactly where a stale one begins, and the stale entry
- * would be read as valid.
+ * Writes zeros ahead of the last entry in the newest log segment, for two reasons.
+ *
+ * <ul>
+ *   <li>Atomix appends through a memory mapping of a sparse file, so a full disk would cause
+ *       SIGBUS. Writing the zeros first turns a full disk into an {@link IOException}.
+ *   <li>Atomix truncates the log by zeroing only eight bytes, which leaves the discarded entries in
+ *       the file. If a new entry ended exactly where a discarded entry begins, the discarded entry
+ *       would be read as valid.
+ * </ul>
  *
  * <p>Used only on the Raft thread, which appends the entries.
  */
@@ -26,8 +30,9 @@ public final class SegmentPreallocator implements AutoCloseable {
   static final int AHEAD_BYTES = 1024 * 1024;
 
   /**
-   * The size of one zeroing write, which is one memory page. The kernel caches a larger write as
-   * one unit, and would write back that entire unit whenever an entry in it is synced.
+   * The number of zero bytes per write call, which is one memory page. Larger writes would slow
+   * down later fsync calls, because the kernel caches each write as one unit and flushes the whole
+   * unit when any part changes.
    */
   private static final int PAGE_BYTES = 4 * 1024;
 
@@ -100,8 +105,8 @@ public final class SegmentPreallocator implements AutoCloseable {
 
   private void openSegment(long newSegmentNumber, Path file, long endsAt) throws IOException {
     close();
-    // OwnFiles.closeOne removes the group and other permissions, because Atomix creates segment
-    // files world-readable.
+    // Remove the group and other permissions from the segment file, because Atomix creates it
+    // world-readable.
     OwnFiles.closeOne(file);
     segmentNumber = newSegmentNumber;
     FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
@@ -109,8 +114,9 @@ public final class SegmentPreallocator implements AutoCloseable {
     segmentBytes = opened.size();
     position = endsAt;
     zeroedTo = endsAt;
-    // Make the segment's directory entry durable now. The next log sync does so only for new file
-    // names, and this segment may reuse the name of one that was deleted since the last sync.
+    // Sync the directory now, so that the segment file survives a power failure. The regular log
+    // sync cannot be relied on for this: it skips the directory if a new segment reuses the name of
+    // a deleted one.
     SegmentFiles.syncDirectory(directory);
   }
 
@@ -137,8 +143,10 @@ public final class SegmentPreallocator implements AutoCloseable {
   }
 
   /**
-   * Advances the write position after an append. A new segment is detected by its file's existence,
-   * because after a truncation Atomix may start one although the previous segment has space.
+   * Advances the tracked write position after Atomix has appended an entry. If the next segment
+   * file exists, the entry went into that file, and tracking moves to it. The position alone cannot
+   * show this, because after a truncation Atomix may start a new segment before the previous one is
+   * full.
    *
    * @param entryBytes the size of the appended entry, without its header
    * @throws IOException if a new segment cannot be opened, or the position lies outside the segment

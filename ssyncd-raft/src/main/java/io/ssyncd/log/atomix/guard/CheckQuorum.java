@@ -11,19 +11,21 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes a leader step down when no majority responds (Ongaro's dissertation, section 6.2).
- * Otherwise its heartbeats would keep the followers that it still reaches from electing another
- * member, see {@link LeaderStickiness}.
+ * Otherwise the followers that still receive its heartbeats would refuse to elect a new leader, see
+ * {@link LeaderStickiness}.
  *
- * <p>Atomix steps down after three consecutive failed requests to a member, but resets that count
- * at each pre-vote from the member. A leader that can receive but not send would therefore never
- * step down. Runs on the Raft thread.
+ * <p>Atomix has a similar check, which counts three consecutive failed requests to a member.
+ * However, each pre-vote request from that member resets the count. A leader that can receive but
+ * not send would therefore never step down.
+ *
+ * <p>Runs on the Raft thread.
  */
 public final class CheckQuorum {
   private static final Logger log = LoggerFactory.getLogger(CheckQuorum.class);
 
   /**
-   * The leader steps down after it has had no response from a quorum for this many times the
-   * request timeout. Atomix's own check also allows three failed requests.
+   * The number of request timeouts that may pass without a response from a quorum before the leader
+   * steps down. The value matches Atomix's own limit of three failed requests.
    */
   private static final int REQUEST_TIMEOUTS = 3;
 

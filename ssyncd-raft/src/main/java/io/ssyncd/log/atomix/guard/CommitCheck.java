@@ -5,10 +5,12 @@ import io.atomix.protocols.raft.impl.RaftContext;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 
 /**
- * Periodically advances the leader's commit index to the entries that a majority has stored (Raft
- * paper, section 5.3). Atomix does so only on a response to an append with entries, and not on
- * heartbeat responses. If that response is lost for a new cluster's first entry, the cluster would
- * hang forever, because Atomix accepts no requests until that entry is committed.
+ * Periodically advances the leader's commit index to the last entry that a majority has stored
+ * (Raft paper, section 5.3).
+ *
+ * <p>Atomix advances the commit index only when a follower acknowledges new entries, and not on
+ * heartbeat responses. In a new cluster, Atomix also accepts no requests until the first entry is
+ * committed. One lost acknowledgement of that entry would therefore block the cluster forever.
  *
  * <p>Also reports commit progress to {@link LastContactTracker}. Runs on the Raft thread.
  */

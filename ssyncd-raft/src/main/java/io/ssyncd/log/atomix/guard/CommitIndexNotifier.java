@@ -92,9 +92,10 @@ public final class CommitIndexNotifier {
   }
 
   /**
-   * Builds an empty append that carries the commit index. The committed entry has the current term,
-   * because a leader advances the commit index only to entries of its own term (Raft paper, section
-   * 5.4.2).
+   * Builds an AppendEntries request without entries that tells a follower the commit index. The
+   * request uses that index as prevLogIndex and the current term as prevLogTerm. The term is
+   * correct because a leader advances the commit index only to entries of its own term (Raft paper,
+   * section 5.4.2).
    */
   private AppendRequest buildEmptyAppend(long index) {
     return AppendRequest.builder()

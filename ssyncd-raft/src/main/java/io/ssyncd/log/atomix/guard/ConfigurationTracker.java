@@ -28,10 +28,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the server use the latest Raft configuration in its log, whether committed or not (Raft
- * paper, section 6). Atomix deviates in three ways. It accepts a configure request from a leader of
- * any term. It persists a configuration only after the commit, so a restart can revert it. It never
- * rolls back a change that a new leader's log lacks. Runs on the Raft thread.
+ * Makes the Raft server use the latest cluster configuration in its log, whether committed or not
+ * (Raft paper, section 6). This corrects three Atomix defects:
+ *
+ * <ul>
+ *   <li>Atomix accepts a configuration from a leader with an outdated term.
+ *   <li>Atomix stores a configuration only once it is committed, so a restart can undo an
+ *       uncommitted one.
+ *   <li>Atomix never rolls back a membership change that a new leader's log lacks.
+ * </ul>
+ *
+ * <p>Runs on the Raft thread.
  */
 public final class ConfigurationTracker {
   private static final Logger log = LoggerFactory.getLogger(ConfigurationTracker.class);
@@ -134,9 +141,9 @@ public final class ConfigurationTracker {
   }
 
   /**
-   * Makes the leader send its snapshot to a follower again if the follower's last log index is
-   * below that of the snapshot it already received. Such a follower has lost its data directory,
-   * which Atomix does not detect.
+   * Makes the leader resend its snapshot to a follower that has lost its data directory, which
+   * Atomix does not detect. The loss shows when the follower reports a last log index below the
+   * index of the snapshot that it received earlier.
    */
   void resendSnapshotIfLost(MemberId member, long lastIndex) {
     RaftMemberContext state = context.getCluster().getMemberState(member);

@@ -132,9 +132,12 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Returns the index of the current snapshot, or 0 without one. A candidate's log must reach this
-   * index, because the snapshot's entries are committed (Raft paper, section 5.4.1). The local log
-   * can end earlier just after a snapshot is received, or after a power failure during a log reset.
+   * Returns the last log index that the current snapshot covers, or 0 without a snapshot.
+   *
+   * <p>Those entries are committed, so this member must not vote for a candidate that lacks them
+   * (Raft paper, section 5.4.1). Comparing the candidate with the local log is not enough. That log
+   * can end before the snapshot just after a snapshot is received, or after a power failure during
+   * a log reset.
    */
   private long snapshotIndex() {
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
@@ -160,10 +163,12 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Checks the term of a request from a leader, and completes with false if the term is outdated.
-   * Otherwise this member steps down if it is a leader or candidate (Raft paper, section 5.1).
-   * Without this, an Atomix leader that receives a configure or snapshot request adopts the newer
-   * term but remains a second leader.
+   * Handles the term in a request from a leader (Raft paper, section 5.1). If the term is outdated,
+   * completes with false. Otherwise completes with true, after making this member a follower if it
+   * was a leader or candidate.
+   *
+   * <p>Atomix omits this step for configure and snapshot requests, so a former leader would adopt
+   * the newer term and keep acting as a leader.
    */
   CompletableFuture<Boolean> checkLeaderTermAndStepDown(long term) {
     return callOnRaftThread(

@@ -43,14 +43,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Intercepts all Raft messages to enforce rules that Atomix does not. It blocks ineligible votes,
- * joins and leadership transfers, prevents log gaps through {@link LogGapGuard}, and records the
- * last contact with each member. It also registers the server's handlers with {@link LocalServer}.
+ * Intercepts all Raft messages to enforce rules that Atomix does not.
  *
- * <p>An entry counts towards a quorum only once it is on disk (Raft paper, Figure 2). A follower
- * therefore syncs before it responds. A leader always counts its own copy, so it syncs before it
- * processes a follower's response. This also applies to empty appends, because their responses
- * acknowledge all earlier entries.
+ * <ul>
+ *   <li>It blocks votes, joins and leadership transfers for which a member is not eligible.
+ *   <li>It prevents gaps in a follower's log, through {@link LogGapGuard}.
+ *   <li>It records the last contact with each member.
+ *   <li>It registers the server's request handlers with {@link LocalServer}.
+ * </ul>
+ *
+ * <p>It also ensures that an entry counts towards a quorum only once it is on disk (Raft paper,
+ * Figure 2). A follower syncs its log before it responds to an append. The leader syncs its log
+ * before it processes that response, because the leader always counts its own copy. Heartbeats are
+ * treated the same way, because their responses acknowledge all earlier entries.
  */
 public final class GuardedProtocol extends ForwardingServerProtocol {
   /**
@@ -206,8 +211,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   private <Q, A> Function<Q, CompletableFuture<A>> rejectUntilJoined(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
-      // The field is still null early in startup, because the port accepts requests before the Raft
-      // log is open. Such requests are rejected too.
+      // The eligibility field is null early in startup, when the port already accepts requests but
+      // the Raft log is not open yet. Treat that state as not joined.
       ElectionEligibility currentEligibility = eligibility;
       return currentEligibility != null && currentEligibility.hasJoined()
           ? handler.apply(request)

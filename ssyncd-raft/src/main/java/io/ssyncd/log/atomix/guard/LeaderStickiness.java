@@ -10,14 +10,13 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Rejects a pre-vote while this follower is in contact with its leader (Ongaro's dissertation,
+ * Makes a follower reject pre-votes while it is in contact with its leader (Ongaro's dissertation,
  * sections 4.2.3 and 9.6). Atomix calls a pre-vote a poll, and grants it to any member with an
- * up-to-date log. A member that merely cannot receive heartbeats would then depose a healthy
- * leader.
+ * up-to-date log. One member that receives no heartbeats could then depose a healthy leader.
+ * Rejecting a pre-vote changes no state, so it cannot affect safety.
  *
- * <p>Real votes are not rejected. The target of a leadership transfer skips the pre-vote, and a
- * vote request does not show whether it belongs to a transfer. Rejecting a pre-vote changes no
- * state, so it cannot affect safety.
+ * <p>Real vote requests are not rejected, because that would block leadership transfers. The
+ * successor in a transfer skips the pre-vote, and its vote request looks like any other.
  *
  * <p>Runs on the Raft thread.
  */
@@ -31,9 +30,12 @@ public final class LeaderStickiness {
   }
 
   /**
-   * Returns how long a follower rejects pre-votes after its last contact with the leader. The
-   * window is one heartbeat interval shorter than the election timeout, because this follower may
-   * have received one more heartbeat than the candidate. A longer window would delay a failover.
+   * Returns how long a follower rejects pre-votes after its last contact with the leader.
+   *
+   * <p>The period is the election timeout minus one heartbeat interval, but at least half the
+   * election timeout. When a leader dies, this follower may have received one more heartbeat than
+   * the candidate. Without the subtraction, this follower would reject that candidate and delay the
+   * failover.
    */
   public static Duration contactWindow(Duration electionTimeout, Duration heartbeat) {
     Duration window = electionTimeout.minus(heartbeat);

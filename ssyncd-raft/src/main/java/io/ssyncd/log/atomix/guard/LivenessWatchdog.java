@@ -14,15 +14,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Works around two states in which Atomix stalls. Runs on the Raft thread.
+ * Recovers from two situations in which Atomix stalls. Runs on the Raft thread.
  *
- * <p>A leader backs off from an unresponsive member until it sends only one request per 60 s. This
- * class resets the backoff once {@link RaftPeerProber} can reach the member again.
+ * <p>First, a leader backs off from an unresponsive member until it sends only one request per 60
+ * s. This class resets the backoff once {@link RaftPeerProber} can reach the member again.
  *
- * <p>After a restart, a follower does not stand for election until it has applied the first commit
- * index that it learned. If the leader dies earlier, the follower's election timer fires once and
- * is never rearmed, which can leave the cluster without a leader. After a long time without leader
- * contact, this class starts an election anyway if the member wins a {@link PreVote}.
+ * <p>Second, a restarted follower does not stand for election until it has caught up to the first
+ * commit index that the leader sent. If the leader dies before then, the follower's election timer
+ * stops for good, which can leave the cluster without a leader. After a long time without leader
+ * contact, this class runs a {@link PreVote} and starts an election if a majority agrees.
  */
 public final class LivenessWatchdog {
   private static final Logger log = LoggerFactory.getLogger(LivenessWatchdog.class);

@@ -24,8 +24,9 @@ final class LogGapGuard {
 
   /** Returns whether this member lacks entries that precede the entries in the append request. */
   boolean hasGapBefore(AppendRequest request) {
-    // A gap is possible only if prevLogTerm is 0 and prevLogIndex is not. The leader sends that
-    // combination when its compacted log starts right after prevLogIndex.
+    // Only a request with prevLogTerm 0 and a non-zero prevLogIndex can leave a gap in the
+    // follower's log. The leader sends prevLogTerm 0 when compaction has deleted the entry at
+    // prevLogIndex from its own log.
     if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
       return false;
     }

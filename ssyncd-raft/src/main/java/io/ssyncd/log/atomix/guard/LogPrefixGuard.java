@@ -6,11 +6,15 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import java.util.List;
 
 /**
- * Removes entries from an append request that precede the start of this member's log. A leader with
- * a longer log sends such entries after this member reported an empty log. Atomix would store them
- * under wrong indexes, or compare them with the wrong entries and reject every append. Skipping
- * them is safe, because {@link LogGapGuard} ensures that they are applied or covered by a snapshot.
- * Thread-safe.
+ * Removes the entries from an append request that lie before the first index of this follower's
+ * log. Thread-safe.
+ *
+ * <p>If this follower reports an empty log, the leader sends entries from the start of the leader's
+ * log, which may begin earlier than the follower's. Atomix would store those entries under wrong
+ * indexes, or compare them with the wrong entries and reject every append.
+ *
+ * <p>Skipping the entries is safe, because {@link LogGapGuard} ensures that they are already
+ * applied or covered by a snapshot.
  */
 final class LogPrefixGuard {
   private final RaftContext server;
@@ -21,8 +25,8 @@ final class LogPrefixGuard {
 
   /** Returns how many of the request's entries precede the first index of this member's log. */
   int countEntriesBeforeLogStart(AppendRequest request) {
-    // Only requests with a prevLogTerm of 0 are affected. The leader sends that value when the
-    // request starts at the first entry of its log.
+    // Entries can precede this follower's log only if the leader sends from the very start of the
+    // leader's log. The leader marks such a request with a prevLogTerm of 0.
     if (request.prevLogTerm() != 0 || request.entries().isEmpty()) {
       return 0;
     }

@@ -7,11 +7,12 @@ import io.atomix.protocols.raft.storage.log.RaftLogReader;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Drops responses to requests that a leader sent before Atomix reset its count of in-flight
- * appends. Atomix resets that count after an election and when a member becomes a voter, but still
- * decrements it for older responses and timeouts. Once the count is negative, the leader sends that
- * member nothing for the rest of its term. The member then lacks entries and cannot win an election
- * either.
+ * Drops late responses that would otherwise stop the leader from replicating to a follower.
+ *
+ * <p>Atomix counts the in-flight appends to each follower. It resets the count to 0 after an
+ * election and when the follower becomes a voter. A response or timeout for an earlier request then
+ * makes the count negative, and the leader sends that follower nothing for the rest of the term.
+ * The follower falls behind and cannot win an election either.
  */
 public final class StaleResponseFilter {
   private final RaftContext context;

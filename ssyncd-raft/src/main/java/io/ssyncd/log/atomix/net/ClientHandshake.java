@@ -26,8 +26,9 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private static final long TLS_TIMEOUT_MILLIS = 3000;
 
   /**
-   * The rejection to report when the peer does not allow this host's address. It replaces the
-   * peer's own text, which cannot be trusted because the peer is not authenticated at that point.
+   * The rejection to report when the peer does not allow this host's address. This fixed message is
+   * used instead of the message that the peer sent, because the peer has not authenticated itself
+   * yet.
    */
   private static final HandshakeResponse ADDRESS_NOT_ALLOWED =
       HandshakeResponse.notAMemberRejection(
@@ -191,10 +192,10 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     if (!handshakeResponse.isAccepted()) {
-      // With a shared key, trust the peer's reason for rejecting this member only if the peer has
-      // proved that it has the key. Otherwise an attacker could claim that this cluster no longer
-      // exists, and ssyncd would advise the operator to empty the data directory. A real member
-      // rejects without that proof only if the keys differ or this host's address is not allowed.
+      // If a shared key is configured, trust the peer's rejection only if the peer has proved that
+      // it has the key. A forged rejection could claim that this cluster no longer exists, and
+      // ssyncd would then advise the operator to empty the data directory. A genuine member rejects
+      // before authenticating only if the keys differ or this host's address is not allowed.
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isNotAMember()
@@ -217,8 +218,8 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     if (done) {
-      // The result was already reported. Netty signals a TLS handshake failure both as an event and
-      // as an exception.
+      // Ignore the exception, because the handshake has already ended. Netty reports a TLS
+      // handshake failure twice: as an event and as an exception.
       return;
     }
     if (tls != null && TlsFailure.isTlsFailure(cause)) {

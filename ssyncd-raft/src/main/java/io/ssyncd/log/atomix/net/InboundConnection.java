@@ -105,8 +105,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                   if (refused) {
                     Channels.close(context);
                   } else if (tls != null && certifiedName == null) {
-                    // The TLS handshake timed out. Report it as a TLS failure now, so that the
-                    // second TLS failure, which closing the channel causes, is not logged too.
+                    // The TLS handshake timed out. Close through the TLS failure path, so that only
+                    // the timeout is logged and not also the TLS error that closing the channel
+                    // triggers.
                     closeAfterTlsFailure(
                         context, TlsFailure.timeoutMessage(HANDSHAKE_TIMEOUT_MILLIS));
                   } else if (peerName == null) {
@@ -177,8 +178,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && hello.isJoinRequest()) {
-      // The join request is not actually refused. Setting "refused" only makes the handshake timer
-      // close this connection later without logging a warning.
+      // The join request is accepted. The "refused" field is set only so that the handshake timeout
+      // later closes this connection without logging a warning.
       refused = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));

@@ -13,11 +13,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits incoming connections, so that a connection flood cannot lock out a member. Connections
- * that have sent nothing and connections in the handshake have separate limits. When a limit is
- * reached, a connection from the address with the most connections is evicted: the oldest silent
- * one, or a random one in the handshake. Each member has its own limit too, and normally needs one
- * connection, or two while it reconnects. Thread-safe.
+ * Limits incoming connections, so that a connection flood cannot lock out a member. Thread-safe.
+ * There are three separate limits:
+ *
+ * <ul>
+ *   <li>Connections that have sent nothing yet. At the limit, the oldest one from the IP address
+ *       with the most such connections is closed.
+ *   <li>Connections in the handshake. At the limit, a random one from the IP address with the most
+ *       such connections is closed.
+ *   <li>Established connections per member. A member normally needs one, or two while it
+ *       reconnects.
+ * </ul>
  */
 final class InboundConnectionLimiter {
   /**

@@ -244,8 +244,8 @@ final class OutboundConnection {
     synchronized (lock) {
       connecting = false;
       if (ready && !closed && channel != null && channel.isActive()) {
-        // A working connection is still open, and only the attempt to open its replacement failed.
-        // The pending requests can therefore still complete.
+        // Do not fail the pending requests. Only the attempt to open a replacement connection
+        // failed, and the existing connection still works.
         return;
       }
       ready = false;
@@ -310,8 +310,8 @@ final class OutboundConnection {
   }
 
   /**
-   * Returns whether the last connection attempt failed while this member used a loopback address to
-   * reach a remote host.
+   * Returns whether the last connection attempt failed while the source address was a loopback
+   * address and the peer was on another host. A loopback address cannot reach other hosts.
    */
   boolean didConnectFailFromLoopbackAddress() {
     return blockedByLoopback;

@@ -46,8 +46,8 @@ public final class RaftPeer {
   }
 
   /**
-   * Records a probe from the peer and its status message. Only responses, not requests, make the
-   * peer count as reachable.
+   * Records that a probe request arrived from the peer, and stores the status message in it. This
+   * does not mark the peer as reachable; only a response to this member's own probe does.
    */
   synchronized void onProbeRequest(Probe request) {
     requests.recordSuccess(System.nanoTime());

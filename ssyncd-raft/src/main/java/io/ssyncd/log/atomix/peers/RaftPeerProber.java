@@ -172,8 +172,9 @@ public final class RaftPeerProber {
   }
 
   /**
-   * Returns the wall-clock time minus the monotonic time. The fastest of several readings is used,
-   * because a thread pause between reading the two clocks would distort the result.
+   * Returns the wall-clock time minus the monotonic time, in microseconds. A thread pause between
+   * reading the two clocks would distort the result, so this method tries several times and uses
+   * the attempt that took the least time.
    */
   private static long wallMinusMonotonicMicros() {
     long ahead = 0;

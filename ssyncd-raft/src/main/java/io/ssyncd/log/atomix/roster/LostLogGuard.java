@@ -9,10 +9,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Preserves the election restriction (Raft paper, section 5.4.1) for a voter that lost its data
- * directory. The voter no longer knows which entries it acknowledged, so it takes the most
- * up-to-date log among the other voters as its catch-up target. Until its own log reaches that
- * target, it does not stand for election and votes only for candidates that have reached it. The
- * target is stored in a file. Runs on the Raft thread.
+ * directory, and so no longer knows which entries it acknowledged.
+ *
+ * <p>The voter stores a catch-up target in a file: the last entry of the most up-to-date log among
+ * the other voters. Until its own log contains the target, the voter does not stand for election,
+ * and votes only for candidates whose logs reach the target.
+ *
+ * <p>Runs on the Raft thread.
  */
 public final class LostLogGuard {
   public static final String FILE = "owed";
@@ -40,8 +43,8 @@ public final class LostLogGuard {
   }
 
   /**
-   * Returns whether this member's log has reached its catch-up target, if any. Deletes the stored
-   * target once it is reached.
+   * Returns false while this member is still catching up after losing its log, and true otherwise.
+   * Once the log has caught up, also deletes the file that stores the position to reach.
    */
   public boolean mayStandForElection(LastEntry ownLastEntry) {
     LastEntry target = catchUpTarget;
@@ -61,8 +64,9 @@ public final class LostLogGuard {
   }
 
   /**
-   * Returns whether this member may vote for the candidate. After this member has lost its log,
-   * either its own log or the candidate's log must have reached the stored catch-up target.
+   * Returns whether this member may vote for the candidate. A member that lost its log stores the
+   * position at which the other voters' logs ended. It may vote only if its own log or the
+   * candidate's log has reached that position.
    */
   public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
     LastEntry target = catchUpTarget;

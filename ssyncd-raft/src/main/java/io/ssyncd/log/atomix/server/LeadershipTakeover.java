@@ -19,15 +19,16 @@ import org.jspecify.annotations.Nullable;
  * The successor's side of a leadership transfer (Ongaro's dissertation, section 3.10). The
  * successor asks the leader to step down, and then immediately stands for election.
  *
- * <p>Atomix's own takeover method, {@code anoint}, starts an election without asking if the member
- * knows of no leader. That election can depose a leader that was just elected, and still fail
- * because the candidate lacks that leader's first entry. With a slow witness, which transfers
- * leadership whenever it is elected, this cycle can repeat forever. This class therefore waits for
- * a leader first, and does not mistake the outgoing leader for the election's winner.
+ * <p>Atomix's own takeover method, {@code anoint}, is not used. If no leader is known, that method
+ * starts an election at once, which can depose a leader that was just elected. The candidate still
+ * loses, because it lacks that leader's first entry. This cycle can repeat forever with a slow
+ * witness, because a witness transfers leadership whenever it is elected. This class therefore
+ * waits until a leader is known, and does not mistake the outgoing leader for the election's
+ * winner.
  *
- * <p>A late entry, a lost connection or another member's election timer can make an attempt fail,
- * so attempts are retried until the timeout. Retries stop if a third member is elected after the
- * leader stepped down.
+ * <p>An attempt can fail because of a late log entry, a lost connection or a competing election.
+ * Attempts are retried until the timeout, or until a third member is elected after the leader
+ * stepped down.
  */
 public final class LeadershipTakeover {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);

@@ -38,9 +38,11 @@ public final class RaftStateReader {
   }
 
   /**
-   * Maps an Atomix role to the reported role. A member that knows of no leader is reported as a
-   * candidate. A deposed leader learns the newer term before Atomix changes its role, so it is
-   * reported as the leader only while it is also the known leader.
+   * Converts an Atomix role to the role that ssyncd reports. A member that knows of no leader is
+   * reported as a candidate.
+   *
+   * <p>Atomix briefly keeps the role LEADER after a member was deposed. That role is therefore
+   * reported only if {@code leader} also names this member.
    */
   private Role toPublicRole(RaftServer.Role role, @Nullable String leader) {
     return switch (role) {
@@ -66,8 +68,9 @@ public final class RaftStateReader {
   public long appliedIndex(long stateMachineIndex) {
     long applied = context.getLastApplied();
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    // Atomix counts the entries in a received snapshot as applied, but loads the snapshot only when
-    // it applies the next entry.
+    // Check whether the state machine really contains everything up to Atomix's applied index.
+    // Atomix advances that index as soon as it receives a snapshot, but loads the snapshot only
+    // when it applies the next entry.
     boolean complete =
         snapshot == null
             || applied > snapshot.index()

@@ -84,8 +84,9 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Writes a snapshot synchronously, as Atomix requests when the disk is almost full. During {@link
-   * #captureDeferred}, it only captures the state.
+   * Handles Atomix's request for a snapshot. If {@link #captureDeferred} triggered the request, the
+   * state is only captured in memory, to be written later. Otherwise the state is written
+   * immediately, which happens when Atomix takes its own snapshot because the disk is almost full.
    */
   void backup(BufferOutput<?> to) {
     halt.throwIfHalted();
@@ -98,10 +99,11 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Captures the state without writing it, so that another thread can append it to Atomix's
-   * snapshot header.
+   * Returns a point-in-time copy of the state without writing it, so that another thread can write
+   * the snapshot file later.
    *
-   * @param snapshot makes Atomix take a snapshot on the state machine's thread
+   * @param snapshot asks Atomix for a snapshot on the state machine's thread, which makes Atomix
+   *     call {@link #backup}
    */
   public CapturedState captureDeferred(Runnable snapshot) {
     deferWriting = true;

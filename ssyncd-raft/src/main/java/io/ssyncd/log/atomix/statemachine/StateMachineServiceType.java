@@ -38,9 +38,9 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
   }
 
   /**
-   * Returns whether a request to open an Atomix client session names ssyncd's service and has the
-   * expected empty configuration. Other configurations are unsafe, because every member would
-   * deserialise them without length checks.
+   * Returns whether a request to open an Atomix client session is acceptable. The request must name
+   * ssyncd's service and carry an empty service configuration. Any other configuration is unsafe,
+   * because every member would deserialise it without length checks.
    */
   public static boolean isValidSessionRequest(OpenSessionRequest request) {
     return NAME.equals(request.serviceName()) && Arrays.equals(CONFIG, request.serviceConfig());

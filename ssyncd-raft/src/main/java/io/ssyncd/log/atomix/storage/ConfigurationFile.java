@@ -20,11 +20,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Validates Atomix 3.1.12's membership file (MetaStore) before Atomix reads it. That file has no
- * checksum and is overwritten in place. The checksummed copy from {@link ConfigurationStore} is
- * therefore authoritative, and Atomix's file is restored from it if they differ. A directory from
- * an earlier release has no copy, so the copy is created from Atomix's file after a plausibility
- * check.
+ * Validates and repairs the file in which Atomix 3.1.12 stores the Raft configuration (MetaStore),
+ * before Atomix reads it.
+ *
+ * <p>Atomix overwrites its file in place and without a checksum, so {@link ConfigurationStore}
+ * keeps a checksummed backup. If the two differ, Atomix's file is restored from the backup. A data
+ * directory from an earlier release has no backup. The backup is then created from Atomix's file,
+ * after a plausibility check.
  *
  * <p>The file format is {@code 1 u8 | length i32 | the serialised configuration}.
  */

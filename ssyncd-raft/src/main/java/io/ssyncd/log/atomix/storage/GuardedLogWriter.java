@@ -112,8 +112,8 @@ public final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
-        // Refuse to truncate committed entries now. Atomix refuses too, but by then this method
-        // would already have lowered the acknowledged index that is stored on disk.
+        // Committed entries must never be truncated. Atomix checks this too, but only after the
+        // code below has already lowered the acknowledged index on disk, so check it first.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -139,9 +139,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Lower the stored acknowledged index to 0, because Atomix deletes the log segments and the
-    // disk's content is unknown until the next sync. Meanwhile, the election restriction (Raft
-    // paper, section 5.4.1) uses the snapshot's index.
+    // Atomix is about to delete all log segments, so set the acknowledged index on disk to 0.
+    // Otherwise a crash before the next sync would look like a loss of acknowledged entries. Votes
+    // remain safe, because candidates are also compared with the snapshot's index (Raft paper,
+    // section 5.4.1).
     prepareTruncation(0);
     delegate.reset(index);
     reader.reset(index);

@@ -49,7 +49,8 @@ public final class IndexedRaftLog extends RaftLog {
     long segmentStart = journal.getCompactableIndex(index);
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
-      // Seek through the segment's index. Atomix makes the same call when a reader moves backwards.
+      // Jump to the entry with the segment's offset index instead of decoding all earlier entries.
+      // Atomix itself calls reset() in this way only to move a reader backwards.
       ((JournalReader<?>) readPrivateField(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }

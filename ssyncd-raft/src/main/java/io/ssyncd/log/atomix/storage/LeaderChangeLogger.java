@@ -8,12 +8,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs each new leader, and warns once for each leader that is lost. A planned leadership transfer
- * causes no warning. Thread-safe.
+ * Logs each new leader, and warns once when a leader is lost. A planned leadership transfer causes
+ * no warning. Thread-safe.
  *
- * <p>A leader change counts as planned if this member was still in contact with the previous
- * leader. Vote requests do not show whether a change is planned, but an unplanned election needs a
- * pre-vote, which succeeds only after contact with the leader is lost (see {@link
+ * <p>Raft messages do not show whether a leader change was planned. This class treats a change as
+ * planned if this member was still in contact with the previous leader. That works because an
+ * unplanned election can start only after contact with the leader is lost (see {@link
  * LeaderStickiness}).
  */
 public final class LeaderChangeLogger {
@@ -25,8 +25,10 @@ public final class LeaderChangeLogger {
   private long term;
 
   /**
-   * @param inContact tests whether this member recently had contact with the named leader; given
-   *     this member's own name, it tests for recent contact with a quorum
+   * Creates the logger for leader changes.
+   *
+   * @param inContact takes a leader's name, and tests whether this member recently heard from that
+   *     leader. If that leader is this member, it tests whether a quorum responded recently.
    */
   public LeaderChangeLogger(String self, Predicate<String> inContact) {
     this.self = self;

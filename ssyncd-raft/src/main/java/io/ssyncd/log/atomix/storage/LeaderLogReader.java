@@ -4,9 +4,14 @@ import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
 
 /**
- * Keeps the server's own log reader near the end of the log while the server is the leader. Only a
- * follower uses that reader, and Atomix moves it forward entry by entry. A former leader would
- * otherwise decode all entries of its term before it accepted an append. Runs on the Raft thread.
+ * Moves the Raft server's main log reader towards the end of the log while this member is the
+ * leader.
+ *
+ * <p>Atomix uses that reader only in the follower role, so it falls behind on a leader. It can move
+ * forward only entry by entry. A leader that stepped down would therefore have to decode all
+ * entries of its term before it could accept an append.
+ *
+ * <p>Runs on the Raft thread.
  */
 public final class LeaderLogReader {
   private static final int MAX_ENTRIES_PER_TICK = 100;

@@ -13,7 +13,8 @@ public final class LogEnd {
   /**
    * The position at which the Raft log ends.
    *
-   * @param term the term of the last log entry, or a later term
+   * @param term the term of the last log entry; a truncation does not lower this value, so it may
+   *     then be higher
    * @param index the index of the last log entry
    */
   record Position(long term, long index) {}

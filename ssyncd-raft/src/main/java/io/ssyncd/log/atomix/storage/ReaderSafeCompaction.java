@@ -7,9 +7,13 @@ import io.ssyncd.log.atomix.disk.CompactedSegments;
 import java.io.IOException;
 
 /**
- * Compacts the log without leaving a reader in a deleted segment. Atomix relocates the readers that
- * still have unread entries in deleted segments. It misses a reader that has just read such a
- * segment's last entry, and all later reads through that reader can fail. Runs on the Raft thread.
+ * Compacts the Raft log, after moving the log readers out of the segments that will be deleted.
+ *
+ * <p>Atomix moves a reader only if the reader still has unread entries in a deleted segment. A
+ * reader that has just read the last entry of such a segment stays in it, and all its later reads
+ * can fail.
+ *
+ * <p>Runs on the Raft thread.
  */
 public final class ReaderSafeCompaction {
   private ReaderSafeCompaction() {}

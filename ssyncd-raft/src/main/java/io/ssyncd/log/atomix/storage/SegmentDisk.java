@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.SortedMap;
 
 /**
- * Syncs log segments to disk: the segment that was newest at the last sync and all later ones, or
- * all segments after a truncation. On Linux, syncing a file also covers writes through a memory
- * mapping. Not thread-safe.
+ * Calls fsync on the log segments that may have changed since the previous sync. These are the
+ * segment that was then the newest and all later ones. After a truncation, all segments are synced.
+ * On Linux, fsync also covers writes through a memory mapping. Not thread-safe.
  */
 public final class SegmentDisk implements LogSyncer.Disk {
   private final Path directory;
@@ -60,8 +60,8 @@ public final class SegmentDisk implements LogSyncer.Disk {
   }
 
   /**
-   * Returns whether the log segment with this number exists. Segment N is the newest if N exists
-   * and N + 1 does not, and that test is ten times faster than listing the directory.
+   * Returns whether the log segment with this number exists. Callers use two such checks to confirm
+   * which segment is the newest, which is ten times faster than listing the directory.
    */
   private boolean segmentExists(long number) {
     return Files.exists(SegmentFiles.segmentPath(directory, prefix, number));

@@ -29,18 +29,23 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Takes snapshots and compacts the Raft log (Raft paper, section 7). A snapshot is due when the log
- * exceeds both a threshold and the size of the last snapshot. This limits total writes to twice the
- * log's volume.
+ * is larger than both a threshold and the last snapshot. Snapshots therefore at most double the
+ * bytes written to disk.
  *
- * <p>The state machine's thread only captures the state, and a writer thread saves it while entries
- * continue to be applied. A snapshot takes effect when it is finalised by a rename, see {@link
- * SyncedSnapshotStore}. Finalising waits until the next entry is applied, because Atomix would
- * otherwise reload the snapshot. It also waits until reachable followers have passed the snapshot's
- * index, because Atomix would otherwise send them the snapshot instead of a few entries.
+ * <p>A snapshot has three steps:
  *
- * <p>Runs on the Raft thread, except that {@link #captureState} runs on the state machine's thread
- * and file I/O on the writer thread. Any thread may call {@link #requestSnapshot} and {@link
- * #stop}.
+ * <ul>
+ *   <li>The state machine's thread captures the state in {@link #captureState}.
+ *   <li>A writer thread saves the state to a file, while entries continue to be applied.
+ *   <li>A rename finalises the snapshot, see {@link SyncedSnapshotStore}.
+ * </ul>
+ *
+ * <p>The rename waits until the next entry is applied, because Atomix would otherwise reload the
+ * snapshot. It also waits until the reachable followers have passed the snapshot's index, because
+ * Atomix would otherwise send them the snapshot instead of a few entries.
+ *
+ * <p>All other work runs on the Raft thread. Any thread may call {@link #requestSnapshot} and
+ * {@link #stop}.
  */
 public final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
@@ -135,7 +140,8 @@ public final class SnapshotTaker {
 
   private void addWaiter(CompletableFuture<Void> done, Runnable appendNoOp) {
     onWritten = appendNoOp;
-    // A snapshot in progress predates this request, so the caller must wait for the next one.
+    // If a snapshot is already in progress, it may lack recent entries. The request then waits for
+    // the following snapshot.
     (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
   }
 
@@ -183,8 +189,9 @@ public final class SnapshotTaker {
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // The current snapshot already covers this index. The in-memory state may even be older,
-      // because Atomix loads a received snapshot only when it applies the next entry.
+      // Take no snapshot, because the existing one already covers the last applied index. A new one
+      // could even be outdated: Atomix does not load a snapshot received from the leader until it
+      // applies the next entry.
       executeUnlessStopped(this::onSnapshotUnnecessary, context.getThreadContext());
       return;
     }

@@ -70,8 +70,9 @@ final class SyncedSnapshot extends Snapshot {
   }
 
   /**
-   * Halts the member if a snapshot write fails. Otherwise the leader would resend the last chunk,
-   * and Atomix would append it a second time.
+   * A snapshot writer that permanently stops this member if a write fails. A retry would corrupt
+   * the snapshot, because the leader would resend the last chunk and Atomix would append that chunk
+   * a second time.
    */
   private final class Writer extends SnapshotWriter {
     Writer(Buffer to) {

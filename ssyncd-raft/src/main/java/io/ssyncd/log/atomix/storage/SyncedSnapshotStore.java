@@ -95,8 +95,8 @@ public final class SyncedSnapshotStore extends SnapshotStore {
   }
 
   /**
-   * Gives {@link SyncedSnapshot#complete} access to the protected method that makes a snapshot
-   * current.
+   * Makes a fully written snapshot the current one. This wrapper exists so that {@link
+   * SyncedSnapshot#complete} can call the protected {@link #completeSnapshot}.
    */
   void markComplete(SyncedSnapshot snapshot) {
     completeSnapshot(snapshot);
