@@ -1,5 +1,5 @@
 import io.ssyncd.data.DatasetDriver;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.data.DatasetSnapshot;
@@ -50,7 +50,7 @@ final class Drill extends TwoPools {
       cut(a, b, 2 * MB);
       GenerationName lost = last;
       snapshot(a);
-      a.prune(Set.of(lost), Set.of());
+      a.pruneSnapshots(Set.of(lost), Set.of());
       pull(a, b, 4 * MB);
     }
   }
@@ -66,7 +66,7 @@ final class Drill extends TwoPools {
     SnapshotOffer offer = a.createOffer(last);
     for (String each : List.of(token, token.substring(0, 60))) {
       fails(
-          Reason.REFUSED,
+          FailureReason.REFUSED,
           () -> offer.writeSendStream(new SnapshotOffer.StreamRequest("", "", each), OutputStream.nullOutputStream()));
     }
   }
@@ -77,7 +77,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     sh("! zfs send -w $A/www/secret@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/raw");
     SnapshotOffer.StreamRequest raw = new SnapshotOffer.StreamRequest("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
-    fails(Reason.REFUSED, () -> a.createOffer(last).writeSendStream(raw, OutputStream.nullOutputStream()));
+    fails(FailureReason.REFUSED, () -> a.createOffer(last).writeSendStream(raw, OutputStream.nullOutputStream()));
   }
 
   void bookmarks() throws Exception {
@@ -86,11 +86,11 @@ final class Drill extends TwoPools {
     GenerationName base = last;
     write("$A/www/g", 3);
     snapshot(a);
-    a.prune(Set.of(base), Set.of(base));
+    a.pruneSnapshots(Set.of(base), Set.of(base));
     is("snapshots", a.snapshots().size(), 1);
     cut(a, b, 5 * MB / 2);
     pull(a, b, 2 * MB);
-    a.prune(Set.of(), Set.of());
+    a.pruneSnapshots(Set.of(), Set.of());
     is("bookmarks", sh("zfs list -Hrt bookmark $A"), "");
   }
 
@@ -130,7 +130,7 @@ final class Drill extends TwoPools {
     b.goLive(2);
     a.takeOffline(2);
     a.convertToReplica(2);
-    a.rewind(common, 2);
+    a.rollBackReplica(common, 2);
     sh("echo 2 >/$B/www/child/g");
     last = new GenerationName(1, last.number() + 1);
     b.takeSnapshot(last, common);
@@ -147,9 +147,9 @@ final class Drill extends TwoPools {
     wayBack();
     is("the copy's key", sh("zfs get -Ho value encryptionroot $B/copies/www"), "b/" + top);
     sh("zfs create $B-plain");
-    fails(Reason.REFUSED, () -> pull(a, open("b/" + top + "-plain"), 9 * MB));
+    fails(FailureReason.REFUSED, () -> pull(a, open("b/" + top + "-plain"), 9 * MB));
     sh("zfs unmount $B; zfs unload-key $B");
-    fails(Reason.FAILED, () -> copy(a, b, MB));
+    fails(FailureReason.FAILED, () -> copy(a, b, MB));
     sh("zfs load-key $B");
     pull(a, b, MB);
     is("set aside", b.diskStatus().preservedCopies(), List.of());
@@ -162,7 +162,7 @@ final class Drill extends TwoPools {
     GenerationName first = last;
     sh("zfs rename $A/www/old $A/www/new; zfs destroy -r $A/www/deleted");
     copy(a, b, MB);
-    b.prune(Set.of(first), Set.of());
+    b.pruneSnapshots(Set.of(first), Set.of());
     is("left of the deleted one", sh("zfs list -Hro name $B | sed -n /gone/p"), "");
     handOver(a, b);
   }
@@ -191,7 +191,7 @@ final class Drill extends TwoPools {
     copy(a, b, MB);
     GenerationName free = last;
     copy(a, b, MB);
-    b.prune(Set.of(held, free), Set.of());
+    b.pruneSnapshots(Set.of(held, free), Set.of());
     is("kept", b.snapshots().stream().map(DatasetSnapshot::name).toList(), List.of(held, last));
     sh("zfs list $B/copies/www@theirs");
   }
@@ -210,7 +210,7 @@ final class Drill extends TwoPools {
     copy(a, b, MB);
     sh("zfs set quota=2M $B");
     write("$A/www/f", 12);
-    fails(Reason.FULL, () -> copy(a, b, 13 * MB));
+    fails(FailureReason.FULL, () -> copy(a, b, 13 * MB));
     sh("zfs set quota=none $B");
     pull(a, b, 13 * MB);
   }
@@ -221,7 +221,7 @@ final class Drill extends TwoPools {
       String pid = sh("cd /$A/www; " + how + " sleep 600 >/dev/null 2>&1 & sleep 2; echo $!");
       try {
         snapshot(a);
-        fails(Reason.BUSY, () -> a.takeOffline(1));
+        fails(FailureReason.BUSY, () -> a.takeOffline(1));
       } finally {
         sh("kill " + pid + "; sleep 1");
       }
@@ -269,11 +269,11 @@ final class Drill extends TwoPools {
     GenerationName retired = new GenerationName(0, common.number() + 1);
     boolean changed = a.takeSnapshot(retired, common) > 0;
     if (!changed) {
-      a.prune(Set.of(retired), Set.of());
+      a.pruneSnapshots(Set.of(retired), Set.of());
     }
     a.convertToReplica(1);
     if (changed) {
-      a.rewind(common, 1);
+      a.rollBackReplica(common, 1);
     }
     copy(b, a, MB);
     is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
@@ -327,7 +327,7 @@ final class Drill extends TwoPools {
     copy(a, b, MB);
     write("$A/www/f", 3);
     duringStream = () -> sh("zfs snapshot $B/copies/www@held; zfs hold x $B/copies/www@held");
-    fails(Reason.FAILED, () -> copy(a, b, 4 * MB));
+    fails(FailureReason.FAILED, () -> copy(a, b, 4 * MB));
     duringStream = () -> {};
     pull(a, b, 8 * MB);
     sh("zfs list $B/copies/www@held");
@@ -349,17 +349,17 @@ final class Drill extends TwoPools {
     a.takeOffline(1);
     snapshot(a);
     a.convertToReplica(1);
-    a.rewind(common, 1);
+    a.rollBackReplica(common, 1);
     is("after a rewind", sh(ofCopy), before);
     is("reserved twice", sh("zfs get -Hpo value reservation $A/copies/www.lost-1"), "0");
 
     last = new GenerationName(1, last.number() + 1);
     b.takeSnapshot(last, common);
-    b.prune(Set.of(common), Set.of());
+    b.pruneSnapshots(Set.of(common), Set.of());
     pull(b, a, MB);
     is("after a full copy", sh(ofCopy), before);
 
-    a.rewind(null, 1);
+    a.rollBackReplica(null, 1);
     pull(b, a, MB);
     is("after the whole copy was set aside", sh(ofCopy), before);
   }
@@ -395,7 +395,7 @@ final class Drill extends TwoPools {
     sh("cd /$A; mkdir www/upper www/work lower merged");
     String layers = "lowerdir=/$A/lower,upperdir=/$A/www/upper,workdir=/$A/www/work";
     sh("modprobe overlay; mount -t overlay none /$A/merged -o " + layers);
-    fails(Reason.BUSY, () -> a.takeOffline(1));
+    fails(FailureReason.BUSY, () -> a.takeOffline(1));
     sh("umount /$A/merged");
     a.takeOffline(1);
   }
@@ -403,7 +403,7 @@ final class Drill extends TwoPools {
   void dryRun() throws Exception {
     copy(a, b, MB);
     sh("zfs snapshot $B/copies/www@mine");
-    b.rewind(null, 1);
+    b.rollBackReplica(null, 1);
     String lost = "b/" + top + "/copies/www.lost-1";
     is(
         "listed",
@@ -432,7 +432,7 @@ final class Drill extends TwoPools {
     writeInto("$B/copies/www/child");
     sh("zfs destroy -r $A/www/child");
     copy(a, b, MB);
-    b.prune(Set.of(first), Set.of());
+    b.pruneSnapshots(Set.of(first), Set.of());
     is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("kept", readAside("$B/copies/www.lost-1", "by-hand"), "1");
   }
@@ -443,7 +443,7 @@ final class Drill extends TwoPools {
     sh("mount -t tmpfs none /$A/www/cache; mount -t tmpfs none /$B/www; touch /$B/www/f");
     is("unreplicated", a.diskStatus().unreplicated(), List.of("/a/" + top + "/www/cache"));
     is("obstacles", b.diskStatus().obstacles().size(), 1);
-    fails(Reason.REFUSED, () -> b.prepareToGoLive(last, 1));
+    fails(FailureReason.REFUSED, () -> b.prepareToGoLive(last, 1));
     sh("umount /$A/www/cache /$B/www");
     is("obstacles", b.diskStatus().obstacles(), List.of());
     handOver(a, b);

@@ -25,14 +25,14 @@ final class InUnit {
     to.pull(LAST, from.createOffer(LAST), 1);
     to.prepareToGoLive(LAST, 1);
     to.goLive(1);
-    to.prune(Set.of(FIRST), Set.of(FIRST));
+    to.pruneSnapshots(Set.of(FIRST), Set.of(FIRST));
   }
 
   private static DatasetDriver open(String kind, String top) throws IOException {
     Dataset.FileSystem system = Dataset.FileSystem.valueOf(kind.toUpperCase(Locale.ROOT));
     DatasetDriver driver = DatasetDrivers.create(new Dataset("www", system, top + "/www", top + "/copies"));
     driver.checkHostRequirements();
-    driver.recover(1);
+    driver.recoverInterruptedOperations(1);
     return driver;
   }
 }

@@ -1,6 +1,6 @@
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
@@ -81,7 +81,7 @@ class TwoPools {
     DatasetDriver driver =
         DatasetDrivers.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
     driver.checkHostRequirements();
-    driver.recover(1);
+    driver.recoverInterruptedOperations(1);
     return driver;
   }
 
@@ -97,7 +97,7 @@ class TwoPools {
   }
 
   void cut(DatasetDriver from, DatasetDriver to, long bytes) throws Exception {
-    fails(Reason.FAILED, () -> pull(from, to, bytes));
+    fails(FailureReason.FAILED, () -> pull(from, to, bytes));
     is("cut", sent > bytes, true);
   }
 
@@ -173,7 +173,7 @@ class TwoPools {
     return said.strip();
   }
 
-  static void fails(Reason reason, Step step) throws Exception {
+  static void fails(FailureReason reason, Step step) throws Exception {
     try {
       step.run();
     } catch (IOException e) {

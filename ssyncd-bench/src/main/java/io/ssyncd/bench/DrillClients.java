@@ -42,7 +42,7 @@ final class DrillClients {
       return change.before().listeners().get(0).port();
     }
 
-    private String requestBackendName(String balancer) throws IOException {
+    private String fetchNameOfRespondingBackend(String balancer) throws IOException {
       byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
       InetSocketAddress at = new InetSocketAddress(balancer, listenerPort());
       String response = PoundTraffic.fetchResponse(at, service, service.path(), bytes);
@@ -59,7 +59,7 @@ final class DrillClients {
    * @param previousBackend the previous backend
    * @param reached the new backend
    */
-  record MovedClient(Client client, String previousBackend, String reached) {}
+  record ReassignedClient(Client client, String previousBackend, String reached) {}
 
   DrillClients(List<FarmChange> changes) {
     for (FarmChange change : changes) {
@@ -102,10 +102,11 @@ final class DrillClients {
    * Returns how many clients may change backends without failing the test case. A client may change
    * backends if the tested pound.cfg edit does not preserve the client's original backend.
    */
-  long countAllowedToMove(FarmChange change) {
+  long countClientsAllowedToChangeBackend(FarmChange change) {
     return first.entrySet().stream()
         .filter(one -> one.getKey().change().equals(change))
-        .filter(one -> !change.keepsBackend(one.getKey().service().path(), one.getValue()))
+        .filter(
+            one -> !change.backendExistsAfterChange(one.getKey().service().path(), one.getValue()))
         .count();
   }
 
@@ -113,25 +114,26 @@ final class DrillClients {
    * Sends one request to the balancer for each client of the given farms. Returns the clients that
    * wrongly changed backends.
    */
-  List<MovedClient> sendRequests(String balancer, List<FarmChange> changes)
+  List<ReassignedClient> sendRequests(String balancer, List<FarmChange> changes)
       throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> responses = new LinkedHashMap<>();
       for (Client client : reached.keySet()) {
         if (changes.contains(client.change())) {
-          responses.put(client, threads.submit(() -> client.requestBackendName(balancer)));
+          responses.put(
+              client, threads.submit(() -> client.fetchNameOfRespondingBackend(balancer)));
         }
       }
-      List<MovedClient> moved = new ArrayList<>();
+      List<ReassignedClient> moved = new ArrayList<>();
       for (Map.Entry<Client, Future<String>> response : responses.entrySet()) {
         Client client = response.getKey();
         String now = response.getValue().get();
         first.putIfAbsent(client, now);
         String previousBackend = String.valueOf(reached.put(client, now));
         if (!previousBackend.equals(now)
-            && client.change().keepsBackend(client.service().path(), previousBackend)) {
-          moved.add(new MovedClient(client, previousBackend, now));
+            && client.change().backendExistsAfterChange(client.service().path(), previousBackend)) {
+          moved.add(new ReassignedClient(client, previousBackend, now));
         }
       }
       return moved;

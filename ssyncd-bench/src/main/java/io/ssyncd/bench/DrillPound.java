@@ -42,7 +42,7 @@ final class DrillPound implements AutoCloseable {
   }
 
   /** Writes the configuration file that Pound reads at its next start. */
-  void configure(Farm farm) throws IOException {
+  void writeConfigFile(Farm farm) throws IOException {
     Files.writeString(
         member.poundConfig(change.name()),
         PoundCfgWriter.write(
@@ -55,7 +55,10 @@ final class DrillPound implements AutoCloseable {
             "Control \"/tmp/" + change.name() + ".ctl\""));
   }
 
-  /** Restarts Pound without any sessions. Call {@link #awaitServing} before sending requests. */
+  /**
+   * Restarts Pound without any sessions. Call {@link #awaitAcceptingConnections} before sending
+   * requests.
+   */
   void restart() throws IOException {
     close();
     String config = member.poundConfig(change.name()).toString();
@@ -78,7 +81,7 @@ final class DrillPound implements AutoCloseable {
   }
 
   /** Waits until Pound accepts client connections, which takes a few seconds after its start. */
-  void awaitServing() {
+  void awaitAcceptingConnections() {
     int port = change.before().listeners().get(0).port();
     InetSocketAddress listener = new InetSocketAddress(member.host().address(), port);
     Awaitility.await(change.name() + " is served by " + member.name())

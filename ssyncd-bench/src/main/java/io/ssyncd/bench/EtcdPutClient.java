@@ -106,7 +106,7 @@ final class EtcdPutClient implements AutoCloseable {
     int inFlight = 0;
     while (next < end || inFlight > 0) {
       while (next < end && inFlight < maxInFlight && window > WINDOW / 2) {
-        put(keys.key(next));
+        queuePutRequest(keys.key(next));
         next += step;
         inFlight++;
       }
@@ -121,7 +121,7 @@ final class EtcdPutClient implements AutoCloseable {
     }
   }
 
-  private void put(String key) {
+  private void queuePutRequest(String key) {
     byte[] name = key.getBytes(StandardCharsets.US_ASCII);
     int length = 2 + name.length + 2 + VALUE.length;
     ByteBuffer message = ByteBuffer.allocate(5 + length).put((byte) 0).putInt(length);

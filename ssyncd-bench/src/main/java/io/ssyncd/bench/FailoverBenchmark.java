@@ -42,7 +42,7 @@ final class FailoverBenchmark {
       long moved = 0;
       for (int round = 1; round <= rounds; round++) {
         System.err.println("bench: " + size + " sessions, round " + round);
-        moved += runRound(directory.resolve("f" + size + "-" + round), size, results);
+        moved += measureOneFailover(directory.resolve("f" + size + "-" + round), size, results);
       }
       ObjectNode each = out.withArray("sizes").addObject();
       each.put("sessions", size);
@@ -53,16 +53,16 @@ final class FailoverBenchmark {
     return totalMoved == 0;
   }
 
-  private static long runRound(Path directory, int sessions, BenchmarkResults results)
+  private static long measureOneFailover(Path directory, int sessions, BenchmarkResults results)
       throws IOException, InterruptedException {
     try (FailoverCluster balancers = new FailoverCluster(directory, sessions)) {
       DaemonMember serving = balancers.start();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
-        awaitServed(clients, Instant.now());
+        awaitEnoughSuccessfulResponses(clients, Instant.now());
         Instant crashTime = Instant.now();
         balancers.crash(serving);
         JsonNode change = balancers.awaitFailover();
-        awaitServed(clients, Instant.now());
+        awaitEnoughSuccessfulResponses(clients, Instant.now());
         List<FailoverClients.Response> responses = clients.responses();
         Instant last = recordLongestOutage(responses, crashTime, results);
         Instant elected = Instant.parse(change.path("at").asText());
@@ -76,7 +76,7 @@ final class FailoverBenchmark {
     }
   }
 
-  static void awaitServed(FailoverClients clients, Instant since) {
+  static void awaitEnoughSuccessfulResponses(FailoverClients clients, Instant since) {
     Awaitility.await("clients are served")
         .atMost(DaemonCluster.TIMEOUT)
         .until(() -> clients.countResponsesSince(since) >= REQUIRED_RESPONSES);

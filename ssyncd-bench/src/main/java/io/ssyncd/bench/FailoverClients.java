@@ -81,7 +81,8 @@ final class FailoverClients implements AutoCloseable {
     try {
       byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
-          PoundTraffic.fetchResponse(at, service, service.pathAt(0), cookie, timeoutMs);
+          PoundTraffic.fetchResponse(
+              at, service, service.urlPrefixInListener(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =

@@ -108,7 +108,7 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /** Selects the ssyncd version that each daemon runs from its next start. */
-  FailoverCluster withRelease(Distribution release) {
+  FailoverCluster useSsyncdVersion(Distribution release) {
     cluster.members().forEach(member -> member.install(release));
     return this;
   }
@@ -122,7 +122,7 @@ final class FailoverCluster implements AutoCloseable {
    * Restarts a member's daemon with another ssyncd version, while the member's Pound keeps running.
    * Waits until the member is healthy and some balancer serves clients.
    */
-  void restartWithRelease(DaemonMember member, Distribution release) {
+  void restartWithSsyncdVersion(DaemonMember member, Distribution release) {
     System.err.println("bench: " + member.name() + " gets " + release.home());
     int unused = member.stop();
     member.install(release);

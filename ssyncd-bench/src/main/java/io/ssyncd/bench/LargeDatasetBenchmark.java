@@ -97,16 +97,16 @@ final class LargeDatasetBenchmark {
       writeFiles(first, "d" + i, FILES_PER_DIRECTORY);
     }
     runShell(datasetDiskOf(first), "sync -f .");
-    String checksum = checksum(first, "live");
+    String checksum = computeDirectoryChecksum(first, "live");
     cluster.start().awaitLeader();
     sendControlRequest(first, newSwitchToMasterRequest());
     measureFirstCopy(first);
-    verifyCopies(checksum);
+    verifyReplicaChecksums(checksum);
 
     DaemonMember leader = awaitLeaderWithWritableDataset();
     checksum = overwriteFiles(leader);
     runAndRecordDuration("changeS", () -> snapshotAndAwaitReplicas(leader));
-    verifyCopies(checksum);
+    verifyReplicaChecksums(checksum);
 
     DaemonMember formerLeader = awaitLeaderWithWritableDataset();
     DaemonMember successor =
@@ -127,22 +127,23 @@ final class LargeDatasetBenchmark {
     verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
 
     checksum = overwriteFiles(awaitLeaderWithWritableDataset());
-    sendControlRequest(awaitLeaderWithWritableDataset(), datasetRequest("data-snapshot"));
+    sendControlRequest(awaitLeaderWithWritableDataset(), newDatasetRequest("data-snapshot"));
     runAndRecordDuration(
         "rejoinS",
         () -> {
           victim.start();
           awaitReplicasUpToDate();
         });
-    verifyCopies(checksum);
+    verifyReplicaChecksums(checksum);
   }
 
   private void measureFirstCopy(DaemonMember leader) throws IOException {
-    runAndRecordDuration("startS", () -> sendControlRequest(leader, datasetRequest("data-start")));
+    runAndRecordDuration(
+        "startS", () -> sendControlRequest(leader, newDatasetRequest("data-start")));
     long term = highestRaftTerm();
-    CpuTime before = cpuTime();
+    CpuTime before = readCpuTimeOfAllDaemons();
     runAndRecordDuration("firstCopyS", this::awaitReplicasUpToDate);
-    CpuTime after = cpuTime();
+    CpuTime after = readCpuTimeOfAllDaemons();
     rounds.add("firstCopyDaemonCpuS", after.daemons() - before.daemons());
     rounds.add("firstCopyBtrfsCpuS", after.children() - before.children());
     rounds.add("firstCopyElections", (double) (highestRaftTerm() - term));
@@ -153,7 +154,7 @@ final class LargeDatasetBenchmark {
    */
   private String overwriteFiles(DaemonMember live) {
     writeFiles(live, "d0", CHANGED_FILES);
-    return checksum(live, "live");
+    return computeDirectoryChecksum(live, "live");
   }
 
   private void writeFiles(DaemonMember member, String directory, int count) {
@@ -164,7 +165,7 @@ final class LargeDatasetBenchmark {
   }
 
   private void snapshotAndAwaitReplicas(DaemonMember leader) {
-    sendControlRequest(leader, datasetRequest("data-snapshot"));
+    sendControlRequest(leader, newDatasetRequest("data-snapshot"));
     awaitReplicasUpToDate();
   }
 
@@ -176,7 +177,7 @@ final class LargeDatasetBenchmark {
     return cluster.running().stream()
         .filter(
             member -> {
-              JsonNode status = status(member);
+              JsonNode status = fetchStatus(member);
               JsonNode set = status.path("data").path(0);
               return status.path("state").asText().equals("INGESTING")
                   && set.path("live").asText().equals(member.name())
@@ -190,14 +191,14 @@ final class LargeDatasetBenchmark {
         "both standbys have the newest generation",
         () ->
             findServingLeader()
-                .map(leader -> status(leader).path("data").path(0).path("copies"))
+                .map(leader -> fetchStatus(leader).path("data").path(0).path("copies"))
                 .filter(copies -> copies.findValuesAsText("state").equals(List.of("same", "same")))
                 .isPresent());
   }
 
-  private void verifyCopies(String expected) {
+  private void verifyReplicaChecksums(String expected) {
     DaemonMember leader = awaitLeaderWithWritableDataset();
-    String generation = status(leader).path("data").path(0).path("generation").asText();
+    String generation = fetchStatus(leader).path("data").path(0).path("generation").asText();
     for (DaemonMember member : cluster.members()) {
       if (member != leader) {
         verifyChecksum(member, "copies/" + SET + "@ssyncd-" + generation, expected);
@@ -206,14 +207,14 @@ final class LargeDatasetBenchmark {
   }
 
   private void verifyChecksum(DaemonMember member, String directory, String expected) {
-    if (!checksum(member, directory).equals(expected)) {
+    if (!computeDirectoryChecksum(member, directory).equals(expected)) {
       throw new IllegalStateException(
           directory + " on " + member.name() + " differs from the files that were written");
     }
   }
 
   /** Returns a checksum over the name, size and CRC of every file in the directory. */
-  private String checksum(DaemonMember member, String directory) {
+  private String computeDirectoryChecksum(DaemonMember member, String directory) {
     return runShell(
         datasetDiskOf(member),
         "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");
@@ -223,7 +224,7 @@ final class LargeDatasetBenchmark {
     return cluster.statuses().stream().mapToLong(s -> s.path("term").asLong()).max().orElseThrow();
   }
 
-  private CpuTime cpuTime() throws IOException {
+  private CpuTime readCpuTimeOfAllDaemons() throws IOException {
     long daemonTicks = 0;
     long children = 0;
     for (DaemonMember member : cluster.members()) {
@@ -247,7 +248,7 @@ final class LargeDatasetBenchmark {
     return disks.get(cluster.members().indexOf(member));
   }
 
-  private static JsonNode status(DaemonMember member) {
+  private static JsonNode fetchStatus(DaemonMember member) {
     return member.status().orElse(MissingNode.getInstance());
   }
 
@@ -255,7 +256,7 @@ final class LargeDatasetBenchmark {
     return ControlCall.request("switch").put("to", "master");
   }
 
-  private static ObjectNode datasetRequest(String commandName) {
+  private static ObjectNode newDatasetRequest(String commandName) {
     return ControlCall.request(commandName).put("set", SET);
   }
 

@@ -32,7 +32,7 @@ final class LatencyBenchmark {
     for (int i = 1; i <= count; i++) {
       System.err.println("bench: latency, round " + i + " of " + count);
       Path round = Files.createDirectory(directory.resolve("latency" + i));
-      ThroughputBenchmark.measureMachineBaseline(round, rounds);
+      ThroughputBenchmark.measureFdatasyncAndLoopbackLatency(round, rounds);
       try (DaemonCluster cluster = clusterFactory.apply(round.resolve("ssyncd"))) {
         measureRound(cluster.startPounds());
       }

@@ -66,7 +66,7 @@ final class NftMapBenchmark {
       measureIdleCpu("idleWithoutElements", leader, follower);
 
       NetworkNamespace kernel = network.of(leader);
-      Duration[] before = {cpuTime(leader), cpuTime(follower)};
+      Duration[] before = {readDaemonCpuTime(leader), readDaemonCpuTime(follower)};
       long start = System.nanoTime();
       out.put("toolWritesS", measureCommandCpuSeconds(kernel, "nft -f " + elements));
       cluster.awaitCount("nft", MAP, ELEMENTS);
@@ -77,7 +77,7 @@ final class NftMapBenchmark {
           "toolListsS", measureCommandCpuSeconds(kernel, "nft list map " + MAP + " >/dev/null"));
 
       for (String which : new String[] {"writeS", "writeAgainS"}) {
-        Duration write = cpuTime(follower);
+        Duration write = readDaemonCpuTime(follower);
         follower.runCtl("write", "nft").assertSuccess();
         out.put(which, cpuSecondsSince(write, follower));
       }
@@ -90,7 +90,7 @@ final class NftMapBenchmark {
   private void measureIdleCpu(String name, DaemonMember leader, DaemonMember follower)
       throws InterruptedException {
     TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
-    Duration[] before = {cpuTime(leader), cpuTime(follower)};
+    Duration[] before = {readDaemonCpuTime(leader), readDaemonCpuTime(follower)};
     TimeUnit.SECONDS.sleep(SECONDS);
     out.putObject(name)
         .put("leaderPercentOfACore", 100 * cpuSecondsSince(before[0], leader) / SECONDS)
@@ -108,10 +108,10 @@ final class NftMapBenchmark {
   }
 
   private static double cpuSecondsSince(Duration before, DaemonMember member) {
-    return toRoundedSeconds(cpuTime(member).minus(before).toNanos());
+    return toRoundedSeconds(readDaemonCpuTime(member).minus(before).toNanos());
   }
 
-  private static Duration cpuTime(DaemonMember member) {
+  private static Duration readDaemonCpuTime(DaemonMember member) {
     return ProcessHandle.of(member.daemon().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();

@@ -104,7 +104,7 @@ public final class PoundDrill {
           ClusterSpec.inDirectory(directory)
               .members("lb1", "lb2", WITNESS)
               .markAsWitness(WITNESS)
-              .onHosts(hosts(network, directory))
+              .onHosts(createHosts(network, directory))
               .electionTimeout(Duration.ofSeconds(5));
       changes.forEach(change -> spec.addFarm(change.before()));
       try (DaemonCluster cluster = spec.addConfigLine("http.socket-dir = /tmp").build()) {
@@ -119,7 +119,7 @@ public final class PoundDrill {
     }
   }
 
-  private static List<Host> hosts(BalancerNetwork network, Path directory)
+  private static List<Host> createHosts(BalancerNetwork network, Path directory)
       throws IOException, InterruptedException {
     List<Host> hosts = new ArrayList<>();
     for (NetworkNamespace namespace : network.namespaces()) {
@@ -134,7 +134,7 @@ public final class PoundDrill {
     cluster.start();
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        pound.configure(pound.change().before());
+        pound.writeConfigFile(pound.change().before());
       }
       restartPounds(member, changes);
     }
@@ -149,13 +149,13 @@ public final class PoundDrill {
     // Look up the leader again, because restarting the leader's Pound may have made that member
     // transfer its leadership.
     DaemonMember second = awaitServingLeader();
-    checkClients(
+    sendRequestsAndRecordBackendChanges(
         "restart", second, changes.stream().filter(c -> c.restarted().includesLeader()).toList());
 
     printProgress(second.name() + " dies");
     second.kill();
     poundsRunningOn(second).forEach(DrillPound::close);
-    checkClients("death", awaitServingLeader(), changes);
+    sendRequestsAndRecordBackendChanges("death", awaitServingLeader(), changes);
 
     printProgress(second.name() + " comes back, and is made the leader");
     restartPounds(second, changes);
@@ -163,7 +163,7 @@ public final class PoundDrill {
     awaitSessionsReplicated();
     cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exit() == 0);
     cluster.awaitThat(second.name() + " leads", () -> awaitServingLeader() == second);
-    checkClients("return", second, changes);
+    sendRequestsAndRecordBackendChanges("return", second, changes);
   }
 
   /**
@@ -189,7 +189,7 @@ public final class PoundDrill {
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
         if (pound.change().restarted() != FarmChange.RestartedPounds.UNTOUCHED) {
-          pound.configure(pound.change().after());
+          pound.writeConfigFile(pound.change().after());
         }
       }
       restartPounds(
@@ -210,7 +210,7 @@ public final class PoundDrill {
     for (DrillPound pound : some) {
       pound.restart();
     }
-    some.forEach(DrillPound::awaitServing);
+    some.forEach(DrillPound::awaitAcceptingConnections);
   }
 
   private List<DaemonMember> balancers() {
@@ -221,8 +221,8 @@ public final class PoundDrill {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 
-  private void checkClients(String step, DaemonMember leader, List<FarmChange> which)
-      throws InterruptedException {
+  private void sendRequestsAndRecordBackendChanges(
+      String step, DaemonMember leader, List<FarmChange> which) throws InterruptedException {
     report.addStep(step, which, clients.sendRequests(leader.host().address(), which));
     awaitSessionsReplicated();
   }

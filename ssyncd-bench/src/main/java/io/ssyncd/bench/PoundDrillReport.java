@@ -1,6 +1,6 @@
 package io.ssyncd.bench;
 
-import io.ssyncd.bench.DrillClients.MovedClient;
+import io.ssyncd.bench.DrillClients.ReassignedClient;
 import io.ssyncd.testkit.FarmChange;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -23,8 +23,8 @@ final class PoundDrillReport {
    *
    * @param testedFarms the farms whose clients sent requests
    */
-  private record Step(String name, List<FarmChange> testedFarms, List<MovedClient> moved) {
-    List<MovedClient> movedClients(FarmChange change) {
+  private record Step(String name, List<FarmChange> testedFarms, List<ReassignedClient> moved) {
+    List<ReassignedClient> movedClients(FarmChange change) {
       return moved.stream().filter(one -> one.client().change().equals(change)).toList();
     }
 
@@ -39,7 +39,7 @@ final class PoundDrillReport {
   }
 
   /** Records the clients that changed backends in a drill step. */
-  void addStep(String step, List<FarmChange> testedFarms, List<MovedClient> moved) {
+  void addStep(String step, List<FarmChange> testedFarms, List<ReassignedClient> moved) {
     steps.add(new Step(step, testedFarms, moved));
   }
 
@@ -58,7 +58,9 @@ final class PoundDrillReport {
     for (FarmChange change : changes) {
       out.printf(
           "%-22s %8d %8d",
-          change.name(), clients.clientCount(change), clients.countAllowedToMove(change));
+          change.name(),
+          clients.clientCount(change),
+          clients.countClientsAllowedToChangeBackend(change));
       steps.forEach(step -> out.printf(" %8s", step.formatMovedCount(change)));
       out.println();
     }

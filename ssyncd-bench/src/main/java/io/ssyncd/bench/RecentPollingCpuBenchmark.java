@@ -58,7 +58,7 @@ final class RecentPollingCpuBenchmark {
             measureCpuUsage(
                 SystemBench.baseClusterSpec(directory.resolve("with-" + stamps))
                     .members("lb1")
-                    .enableRecent()
+                    .enableXtRecentReplication()
                     .addConfigLine("recent.interval = 200 ms")
                     .addConfigLine("recent.proc-dir = \"" + tables.directory() + "\"")
                     .addConfigLine("metrics.listen = \"" + METRICS + "\""),
@@ -77,16 +77,16 @@ final class RecentPollingCpuBenchmark {
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
       cluster.awaitThat("all entries collected", () -> countRecentEntries(member) == entries);
-      double first = measureCoreFraction(member, WARM_UP_SECONDS);
-      double before = entries == 0 ? 0 : readPollCount();
-      double steady = measureCoreFraction(member, SECONDS);
-      pollsPerSecond = entries == 0 ? 0 : (readPollCount() - before) / SECONDS;
+      double first = measureCpuUsageAsFractionOfOneCore(member, WARM_UP_SECONDS);
+      double before = entries == 0 ? 0 : fetchTableReadCount();
+      double steady = measureCpuUsageAsFractionOfOneCore(member, SECONDS);
+      pollsPerSecond = entries == 0 ? 0 : (fetchTableReadCount() - before) / SECONDS;
       return new CpuUsage(first, steady);
     }
   }
 
   /** Returns the number of xt_recent table reads so far, from the daemon's metrics endpoint. */
-  private static double readPollCount() throws IOException, InterruptedException {
+  private static double fetchTableReadCount() throws IOException, InterruptedException {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://" + METRICS + "/metrics")).build();
     String text = HttpClient.newHttpClient().send(request, BodyHandlers.ofString()).body();
@@ -97,12 +97,12 @@ final class RecentPollingCpuBenchmark {
     return Double.parseDouble(found.group(1));
   }
 
-  private static double measureCoreFraction(DaemonMember member, long seconds)
+  private static double measureCpuUsageAsFractionOfOneCore(DaemonMember member, long seconds)
       throws InterruptedException {
-    Duration before = cpuTime(member);
+    Duration before = readDaemonCpuTime(member);
     long start = System.nanoTime();
     TimeUnit.SECONDS.sleep(seconds);
-    Duration spent = cpuTime(member).minus(before);
+    Duration spent = readDaemonCpuTime(member).minus(before);
     return (double) spent.toNanos() / (System.nanoTime() - start);
   }
 
@@ -114,7 +114,7 @@ final class RecentPollingCpuBenchmark {
     return held;
   }
 
-  private static Duration cpuTime(DaemonMember member) {
+  private static Duration readDaemonCpuTime(DaemonMember member) {
     return ProcessHandle.of(member.daemon().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();

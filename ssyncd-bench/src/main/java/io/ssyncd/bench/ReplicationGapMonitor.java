@@ -49,7 +49,7 @@ final class ReplicationGapMonitor implements AutoCloseable {
       streams.add(
           WatchStream.open(member.controlSocket(), (key, nanos) -> tracker.recordEvent(nanos)));
     }
-    pound.command(
+    pound.runSimulatorCommand(
         "rate "
             + RATE
             + " "
@@ -80,8 +80,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
   public void close() throws IOException {
     // Stop the Pound simulator's continuous session creation. Any new "rate" command cancels the
     // running one, so send a minimal "rate" command.
-    pound.command("rate 1 1 end");
-    pound.command("wait");
+    pound.runSimulatorCommand("rate 1 1 end");
+    pound.runSimulatorCommand("wait");
     for (WatchStream stream : streams) {
       stream.close();
     }

@@ -101,7 +101,7 @@ final class ReplicationLatencyProbe {
       for (long left = due[i] - System.nanoTime(); left > 0; left = due[i] - System.nanoTime()) {
         LockSupport.parkNanos(left);
       }
-      leader.pound(SystemBench.FARM).command("add 0/0 " + keys.key(i) + " 0");
+      leader.pound(SystemBench.FARM).runSimulatorCommand("add 0/0 " + keys.key(i) + " 0");
       toPound[i] = System.nanoTime();
       if (shouldStop.getAsBoolean()) {
         return i + 1;

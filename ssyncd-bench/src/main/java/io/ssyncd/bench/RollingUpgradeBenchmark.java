@@ -29,17 +29,18 @@ final class RollingUpgradeBenchmark {
   /** Runs the upgrade. Returns true if no request failed and no client changed backends. */
   boolean run(int sessions, ObjectNode out) throws IOException, InterruptedException {
     Distribution to = Distribution.currentBuild();
-    try (FailoverCluster balancers = new FailoverCluster(directory, sessions).withRelease(from)) {
+    try (FailoverCluster balancers =
+        new FailoverCluster(directory, sessions).useSsyncdVersion(from)) {
       DaemonMember serving = balancers.start();
       List<DaemonMember> standbys = balancers.standbys();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
         Instant began = Instant.now();
-        balancers.restartWithRelease(standbys.get(0), to);
-        balancers.restartWithRelease(standbys.get(1), to);
-        balancers.restartWithRelease(standbys.get(0), from);
-        balancers.restartWithRelease(standbys.get(0), to);
-        balancers.restartWithRelease(serving, to);
-        FailoverBenchmark.awaitServed(clients, Instant.now());
+        balancers.restartWithSsyncdVersion(standbys.get(0), to);
+        balancers.restartWithSsyncdVersion(standbys.get(1), to);
+        balancers.restartWithSsyncdVersion(standbys.get(0), from);
+        balancers.restartWithSsyncdVersion(standbys.get(0), to);
+        balancers.restartWithSsyncdVersion(serving, to);
+        FailoverBenchmark.awaitEnoughSuccessfulResponses(clients, Instant.now());
         long moved =
             clients.responses().stream()
                 .filter(response -> !response.fromExpectedBackend())

@@ -83,7 +83,7 @@ final class ServingPound implements AutoCloseable {
               return;
             }
             String key = cookie.substring(service.id().length() + 1);
-            int backend = Integer.parseInt(simulator.command("request 0/0 " + key));
+            int backend = Integer.parseInt(simulator.runCommand("request 0/0 " + key));
             byte[] name = backendNameBytes(service.backends().get(backend));
             exchange.sendResponseHeaders(200, name.length);
             exchange.getResponseBody().write(name);

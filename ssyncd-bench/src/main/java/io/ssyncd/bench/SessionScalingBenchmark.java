@@ -35,7 +35,8 @@ final class SessionScalingBenchmark {
 
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
-  private final int[] sizes = SystemBench.sizes("10000,100000,500000,1000000,2000000");
+  private final int[] sizes =
+      SystemBench.configuredBenchmarkSizes("10000,100000,500000,1000000,2000000");
 
   private final Path directory;
 
@@ -49,7 +50,7 @@ final class SessionScalingBenchmark {
             .defaultElectionTimeout()
             .addFarm(SystemBench.FARM, "4x86400")
             .addConfigLine("http.max-sessions = 12000000")
-            .environment("SSYNCD_JAVA_OPTS", "-Xmx4g")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx4g")
             .build()) {
       cluster.startPounds().start().awaitLeader();
       out.put("emptyMb", toMebibytes(LiveHeap.measureBytes(cluster.followers().get(0))));
@@ -76,10 +77,11 @@ final class SessionScalingBenchmark {
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
 
     follower.kill();
-    printAndRecordResult(out, "restartS", timeCatchUp(cluster, follower));
+    printAndRecordResult(out, "restartS", startMemberAndMeasureCatchUpSeconds(cluster, follower));
     follower.kill();
     follower.deleteDataDirectory();
-    printAndRecordResult(out, "freshMemberS", timeCatchUp(cluster, follower));
+    printAndRecordResult(
+        out, "freshMemberS", startMemberAndMeasureCatchUpSeconds(cluster, follower));
     printAndRecordResult(out, "followerLiveMb", toMebibytes(LiveHeap.measureBytes(follower)));
     // Measure the leader's heap last, because the full garbage collection may make it lose
     // leadership.
@@ -92,7 +94,7 @@ final class SessionScalingBenchmark {
     start = System.nanoTime();
     cluster.awaitLeader();
     printAndRecordResult(out, "promotionS", LatencyBenchmark.secondsSince(start));
-    timeCatchUp(cluster, next);
+    startMemberAndMeasureCatchUpSeconds(cluster, next);
   }
 
   private static void addSessionsAndMeasureRate(DaemonCluster cluster, int size, ObjectNode out) {
@@ -147,10 +149,15 @@ final class SessionScalingBenchmark {
   }
 
   private static long countCompletedPurges(DaemonMember leader) {
-    return leader.output().lines().filter(line -> line.contains("The purge is complete")).count();
+    return leader
+        .readDaemonLog()
+        .lines()
+        .filter(line -> line.contains("The purge is complete"))
+        .count();
   }
 
-  private static double timeCatchUp(DaemonCluster cluster, DaemonMember member) {
+  private static double startMemberAndMeasureCatchUpSeconds(
+      DaemonCluster cluster, DaemonMember member) {
     long start = System.nanoTime();
     member.start();
     cluster.awaitConvergence();

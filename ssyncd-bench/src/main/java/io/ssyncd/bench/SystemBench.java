@@ -69,14 +69,16 @@ public final class SystemBench {
                     SystemBench::clusterWithoutStandbySync,
                     SystemBench::clusterWithStandbySync,
                     directory)
-                .run(rounds(5), addResultSection("rates"));
+                .run(configuredRoundCount(5), addResultSection("rates"));
         case "latency" ->
             new LatencyBenchmark(SystemBench::clusterWithStandbySync, directory)
-                .run(rounds(5), addResultSection("latency"));
+                .run(configuredRoundCount(5), addResultSection("latency"));
         case "filling" ->
-            new FileSetInitialSyncBenchmark(directory).run(rounds(3), addResultSection("filling"));
+            new FileSetInitialSyncBenchmark(directory)
+                .run(configuredRoundCount(3), addResultSection("filling"));
         case "data" -> {
-          new DatasetCopyBenchmark(directory).run(rounds(3), addResultSection("data"));
+          new DatasetCopyBenchmark(directory)
+              .run(configuredRoundCount(3), addResultSection("data"));
           runLargeDatasetBenchmark();
         }
         case "data-large" -> runLargeDatasetBenchmark();
@@ -84,16 +86,19 @@ public final class SystemBench {
         case "failover" ->
             passed =
                 new FailoverBenchmark(directory)
-                    .run(sizes("50000"), rounds(3), addResultSection("failover"));
+                    .run(
+                        configuredBenchmarkSizes("50000"),
+                        configuredRoundCount(3),
+                        addResultSection("failover"));
         case "upgrade" -> {
           Distribution from =
               Distribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
           passed =
               new RollingUpgradeBenchmark(directory, from)
-                  .run(sizes("10000")[0], addResultSection("upgrade"));
+                  .run(configuredBenchmarkSizes("10000")[0], addResultSection("upgrade"));
         }
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
-        case "recent-sink" -> RecentSinkRates.run(addResultSection("recentSink"));
+        case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->
             RecentDetectionBenchmark.run(directory, addResultSection("newClients"));
         case "maps" -> NftMapBenchmark.run(directory, addResultSection("maps"));
@@ -105,14 +110,17 @@ public final class SystemBench {
 
   private void runLargeDatasetBenchmark() throws IOException {
     LargeDatasetBenchmark.run(
-        directory, sizes("100000")[0], rounds(1), addResultSection("dataLarge"));
+        directory,
+        configuredBenchmarkSizes("100000")[0],
+        configuredRoundCount(1),
+        addResultSection("dataLarge"));
   }
 
   private ObjectNode addResultSection(String name) {
     return out.putObject(name);
   }
 
-  private static int rounds(int defaultValue) {
+  private static int configuredRoundCount(int defaultValue) {
     return Integer.getInteger("ssyncd.bench.rounds", defaultValue);
   }
 
@@ -120,7 +128,7 @@ public final class SystemBench {
    * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
    * number of sessions, or of files in a dataset.
    */
-  static int[] sizes(String defaultValue) {
+  static int[] configuredBenchmarkSizes(String defaultValue) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", defaultValue).split(",", -1))
         .mapToInt(Integer::parseInt)
         .toArray();

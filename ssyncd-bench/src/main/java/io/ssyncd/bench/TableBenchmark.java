@@ -105,7 +105,7 @@ public class TableBenchmark {
       random.nextBytes(key);
       keys.add(Bytes.of(key));
     }
-    startLeaderEpoch();
+    applyNewLeaderEntry();
     for (int from = 0; from < RECORDS; from += BATCH) {
       int first = from;
       applyBatchOfPuts(i -> keys.get(Math.min(first + i, RECORDS - 1)));
@@ -125,7 +125,7 @@ public class TableBenchmark {
     snapshot = writeSnapshot().toByteArray();
   }
 
-  private void startLeaderEpoch() {
+  private void applyNewLeaderEntry() {
     epoch = ++index;
     sequence = 0;
     table.apply(epoch, EntryCodec.encode(new Entry.Open("lb1", new UUID(0, epoch))));

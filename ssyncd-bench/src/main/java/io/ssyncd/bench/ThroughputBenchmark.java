@@ -59,7 +59,7 @@ final class ThroughputBenchmark {
     for (int i = 1; i <= count; i++) {
       System.err.println("bench: rates, round " + i + " of " + count);
       Path round = Files.createDirectory(directory.resolve("rates" + i));
-      measureMachineBaseline(round, rounds);
+      measureFdatasyncAndLoopbackLatency(round, rounds);
       measureSsyncd(round.resolve("ssyncd"));
       measureWithStandbySync(round.resolve("slow"));
       if (haproxyInstalled) {
@@ -82,7 +82,8 @@ final class ThroughputBenchmark {
     }
   }
 
-  static void measureMachineBaseline(Path directory, BenchmarkResults rounds) throws IOException {
+  static void measureFdatasyncAndLoopbackLatency(Path directory, BenchmarkResults rounds)
+      throws IOException {
     rounds.add("fdatasyncMs", MachineLatencyBaseline.measureFdatasync(directory).percentileMs(50));
     rounds.add(
         "loopbackRoundTripMs", MachineLatencyBaseline.measureLoopbackRoundTrips().percentileMs(50));
@@ -109,7 +110,8 @@ final class ThroughputBenchmark {
       long emptyLeader = LiveHeap.measureBytes(leader);
       double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
       long pound = leader.pound(SystemBench.FARM).process().pid();
-      recordRate("sessions", pound, () -> measureSessionRate(cluster, leader, "client", SESSIONS));
+      measureAndRecordRate(
+          "sessions", pound, () -> measureSessionRate(cluster, leader, "client", SESSIONS));
       // Measure the heap last, because a full garbage collection may make the leader lose
       // leadership.
       double held = 2 * SESSIONS;
@@ -153,7 +155,7 @@ final class ThroughputBenchmark {
           SessionKeyGenerator.withPaddedPrefix("warm"),
           SESSIONS,
           HaproxyPeers.MAX_KEYS_PER_REQUEST);
-      recordRate(
+      measureAndRecordRate(
           "haproxy",
           OWN_PID,
           () ->
@@ -162,7 +164,7 @@ final class ThroughputBenchmark {
                   SESSIONS,
                   HaproxyPeers.MAX_KEYS_PER_REQUEST));
       int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
-      recordRate(
+      measureAndRecordRate(
           "haproxyOneARequest",
           OWN_PID,
           () -> peers.measureInsertRate(SessionKeyGenerator.withPaddedPrefix("one"), fewer, 1));
@@ -174,7 +176,7 @@ final class ThroughputBenchmark {
       members.measurePutRate(
           SessionKeyGenerator.withPaddedPrefix("warm"), PUTS / 4, ETCD_CLIENTS[0]);
       for (int clients : ETCD_CLIENTS) {
-        recordRate(
+        measureAndRecordRate(
             "etcd" + clients,
             OWN_PID,
             () ->
@@ -188,7 +190,7 @@ final class ThroughputBenchmark {
    * Runs the measurement, and records its rate and the number of CPU cores that the load generator
    * used.
    */
-  private void recordRate(String name, long generatorPid, RateMeasurement measured)
+  private void measureAndRecordRate(String name, long generatorPid, RateMeasurement measured)
       throws IOException, InterruptedException {
     long before = cpuNanos(generatorPid);
     long start = System.nanoTime();

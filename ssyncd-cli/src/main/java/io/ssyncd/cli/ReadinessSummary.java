@@ -3,7 +3,7 @@ package io.ssyncd.cli;
 import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MemberView.ComponentReadiness;
-import io.ssyncd.cli.response.MemberView.Readiness;
+import io.ssyncd.cli.response.MemberView.ReadinessView;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,12 +21,12 @@ public final class ReadinessSummary {
    * Returns whether the status says how ready the members are to take over after a failover. A
    * daemon of ssyncd 1.0.0 does not report this.
    */
-  public static boolean isReported(ClusterView status) {
+  public static boolean statusIncludesReadiness(ClusterView status) {
     return status.members().stream().anyMatch(MemberView::hasReadiness);
   }
 
   /** Returns a member's readiness as a table cell. */
-  public static String label(MemberView member) {
+  public static String formatReadinessCell(MemberView member) {
     if (!member.reachable()) {
       return "UNREACHABLE";
     }
@@ -58,7 +58,7 @@ public final class ReadinessSummary {
     ComponentReadiness worst = null;
     for (ComponentReadiness subject : member.readiness().components()) {
       if (!subject.isCausedByConfiguration()
-          && impactRank(subject) > (worst == null ? 0 : impactRank(worst))) {
+          && rankByFailoverImpact(subject) > (worst == null ? 0 : rankByFailoverImpact(worst))) {
         worst = subject;
       }
     }
@@ -70,7 +70,7 @@ public final class ReadinessSummary {
    * A higher number is worse. A newer ssyncd may report an impact that this version does not know;
    * such an impact ranks like a loss of replicated state.
    */
-  private static int impactRank(ComponentReadiness subject) {
+  private static int rankByFailoverImpact(ComponentReadiness subject) {
     return switch (subject.impact()) {
       case "none" -> 0;
       case "delay" -> 1;
@@ -88,7 +88,7 @@ public final class ReadinessSummary {
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
-      Readiness readiness = member.readiness();
+      ReadinessView readiness = member.readiness();
       boolean older = !readiness.isReportedByMember();
       for (ComponentReadiness subject : readiness.components()) {
         if (older || subject.isCausedByConfiguration()) {

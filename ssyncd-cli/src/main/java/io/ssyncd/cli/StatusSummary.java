@@ -50,7 +50,8 @@ public final class StatusSummary {
   }
 
   /** Returns a summary of whether all members hold the same records. */
-  public static String describeSync(StatusResponse status, UnaryOperator<String> formatName) {
+  public static String describeReplicaConsistency(
+      StatusResponse status, UnaryOperator<String> formatName) {
     long all = members(status).count();
     if (all == 0) {
       return NOT_IN_CLUSTER;
@@ -69,7 +70,7 @@ public final class StatusSummary {
                 behind.add(formatName.apply(member.name()));
               }
             });
-    if (warnings(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
+    if (warningsOfType(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
       return "NOT IN SYNC: members hold different records; run ssyncdctl digest";
     }
     if (!unreachable.isEmpty()) {
@@ -99,8 +100,8 @@ public final class StatusSummary {
     if (!status.hasQuorum()) {
       return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
     }
-    long inMaintenance = countInMaintenance(status);
-    long spare = tolerableFailures(status);
+    long inMaintenance = countMembersInMaintenance(status);
+    long spare = countTolerableMemberFailures(status);
     return (spare > 0
             ? count + "; " + spare + (spare == 1 ? " more member" : " more members") + " may fail"
             : "AT RISK: " + count + "; no further member may fail")
@@ -111,10 +112,11 @@ public final class StatusSummary {
    * Returns how many more members may fail before the cluster loses its quorum or has no load
    * balancer left to serve clients.
    */
-  public static long tolerableFailures(ClusterView status) {
+  public static long countTolerableMemberFailures(ClusterView status) {
     long serving = members(status).filter(m -> m.reachable() && !m.isWitness()).count();
     return Math.min(
-        reachableVoters(status) - quorumSize(status), serving - countInMaintenance(status) - 1);
+        reachableVoters(status) - quorumSize(status),
+        serving - countMembersInMaintenance(status) - 1);
   }
 
   /** Returns whether the reachable voters could form a quorum. */
@@ -139,8 +141,8 @@ public final class StatusSummary {
    * warnings. A warning from ssyncd 1.0.0 does not name its member, so that member is assumed to be
    * reachable.
    */
-  private static long countInMaintenance(ClusterView status) {
-    return warnings(status, WarningCatalogue.OUT_OF_SERVICE)
+  private static long countMembersInMaintenance(ClusterView status) {
+    return warningsOfType(status, WarningCatalogue.OUT_OF_SERVICE)
         .map(WarningField.MEMBER::valueIn)
         .filter(name -> name == null || isReachable(status, name))
         .count();
@@ -179,7 +181,7 @@ public final class StatusSummary {
         + "; do not change pound.cfg until all members run this release";
   }
 
-  private static Stream<Warning> warnings(ClusterView status, WarningCatalogue entry) {
+  private static Stream<Warning> warningsOfType(ClusterView status, WarningCatalogue entry) {
     return status.warnings().stream().map(WarningView::toWarning).filter(entry::matches);
   }
 

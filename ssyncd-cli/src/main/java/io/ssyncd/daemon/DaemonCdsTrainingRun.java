@@ -57,7 +57,7 @@ final class DaemonCdsTrainingRun {
     List<Integer> ports = findFreePorts();
     for (String member : MEMBERS) {
       authority.issue(member, 1, directory);
-      start(member, ports);
+      startMember(member, ports);
     }
     List<CompletableFuture<Integer>> exitCodes =
         daemons.stream()
@@ -80,7 +80,7 @@ final class DaemonCdsTrainingRun {
     }
   }
 
-  private void start(String member, List<Integer> ports)
+  private void startMember(String member, List<Integer> ports)
       throws IOException, PoundCfgException, SettingsException {
     Path memberDirectory = Files.createDirectory(directory.resolve(member));
     Farm farm = Farm.ofSpec(FARM, "2x600");
@@ -89,7 +89,8 @@ final class DaemonCdsTrainingRun {
     // Backdate pound.cfg, so that the file appears older than the Pound process, as it normally is.
     // The simulated Pound runs inside this JVM, which started before the file was written.
     Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
-    pounds.add(PoundSimulator.start(farm, memberDirectory, PoundSimulator.Options.DEFAULT));
+    pounds.add(
+        PoundSimulator.start(farm, memberDirectory, PoundSimulator.SimulatorOptions.DEFAULT));
     String config =
         """
         ssyncd {
@@ -112,7 +113,7 @@ final class DaemonCdsTrainingRun {
     Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
     daemons.add(
-        DaemonRunner.createWithoutProcessName(
+        DaemonRunner.createWithoutRenamingProcess(
             settings, FilePermissionMonitor.forDaemon(settings, file)));
   }
 

@@ -6,7 +6,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.control.status.StatusPageData;
-import io.ssyncd.daemon.files.FileSetServicePart;
+import io.ssyncd.daemon.files.FileSetDaemonIntegration;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.legacy.LegacyCompatibility;
 import io.ssyncd.daemon.metrics.HooksCollector;
@@ -61,7 +61,7 @@ final class DaemonRunner {
    * Creates a daemon that does not rename its process to "ssyncd", so that keepalived does not
    * mistake it for the real daemon.
    */
-  static DaemonRunner createWithoutProcessName(Settings settings, FilePermissionMonitor files) {
+  static DaemonRunner createWithoutRenamingProcess(Settings settings, FilePermissionMonitor files) {
     return new DaemonRunner(settings, files, /* setsProcessName= */ false);
   }
 
@@ -90,12 +90,12 @@ final class DaemonRunner {
         .addShutdownHook(Threads.newThread("shutdown", () -> stopOnSignal(stopped)));
     try (SystemdNotifier systemd = SystemdNotifier.start(System.getenv())) {
       do {
-        DiskSpaceWait disk = new DiskSpaceWait(settings);
+        FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runNodeAndCheckDiskFull(disk, systemd);
+          full = runNodeAndReportWhetherDiskFilled(disk, systemd);
         } catch (LogRefusedException e) {
-          full = disk.isBelowMinimum();
+          full = disk.isFreeSpaceBelowMinimum();
           if (!full) {
             throw e;
           }
@@ -116,7 +116,8 @@ final class DaemonRunner {
    * Runs the member until it stops. Returns true if the member stopped because of an error while
    * disk space was low.
    */
-  private boolean runNodeAndCheckDiskFull(DiskSpaceWait disk, SystemdNotifier systemd)
+  private boolean runNodeAndReportWhetherDiskFilled(
+      FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
     ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
@@ -135,7 +136,7 @@ final class DaemonRunner {
       node.start();
       for (OptionalService part : optionalServices.configuredServices()) {
         node.show(part);
-        if (part instanceof FileSetServicePart sets) {
+        if (part instanceof FileSetDaemonIntegration sets) {
           registerFileSetReloads(reload, sets);
         }
       }
@@ -144,10 +145,10 @@ final class DaemonRunner {
       // --check" for a running daemon. It could also trust a stale track file that the previous
       // daemon left behind.
       if (setsProcessName) {
-        ProcessName.set("ssyncd");
+        ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startMarkerProcessIfNeeded(System.getProperty("os.version"), link);
+            ProcessName.startChildForKeepalivedOnOldKernel(System.getProperty("os.version"), link);
       }
       reload
           .register(ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
@@ -156,9 +157,10 @@ final class DaemonRunner {
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .register(
-              ReloadableKeys.nodeKeyPattern(),
+              ReloadableKeys.replicationKeyPattern(),
               (next, changed) ->
-                  node.exchange(next.node(), next.kinds(), new ChangedFeeds(changed)));
+                  node.exchange(
+                      next.node(), next.kinds(), new ReopenAfterReloadPredicate(changed)));
       synchronized (this) {
         metrics = startMetricsServer(node, hooks, legacy, optionalServices);
       }
@@ -172,7 +174,7 @@ final class DaemonRunner {
       Object unused = CompletableFuture.anyOf(exitCode, halted).get();
       // Check the free disk space before the member is closed. Space may be freed during the
       // shutdown, which would hide that a full disk caused the stop.
-      boolean low = disk.isBelowRestartThreshold();
+      boolean low = disk.isFreeSpaceBelowRestartThreshold();
       if (exitCode.isDone() || !low) {
         systemd.notifyStopping();
       }
@@ -202,7 +204,7 @@ final class DaemonRunner {
    * Registers a reload callback for each configured file set. Adding a file set or changing its
    * path needs a restart.
    */
-  private void registerFileSetReloads(ReloadHandler reload, FileSetServicePart sets) {
+  private void registerFileSetReloads(ReloadHandler reload, FileSetDaemonIntegration sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());

@@ -123,7 +123,8 @@ final class FilePermissionMonitor implements StatusPart {
     settingsByProblem.forEach(
         (text, names) ->
             warnings.add(
-                WarningCatalogue.OTHERS_CAN_CHANGE.with(String.join(", ", names) + ": " + text)));
+                WarningCatalogue.OTHERS_CAN_CHANGE.createWarning(
+                    String.join(", ", names) + ": " + text)));
     return warnings;
   }
 
@@ -140,7 +141,9 @@ final class FilePermissionMonitor implements StatusPart {
         .hooks()
         .commands()
         .forEach((on, run) -> files.put("hooks." + on.configKey(), run.get(0)));
-    settings.files().ifPresent(sets -> sets.forEach(set -> addFileSetPrograms(set, files)));
+    settings
+        .files()
+        .ifPresent(sets -> sets.forEach(set -> addCheckAndReloadProgramsOfFileSet(set, files)));
     LogConfig cluster = settings.node().log();
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.certificate", tls.certificate()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
@@ -151,7 +154,7 @@ final class FilePermissionMonitor implements StatusPart {
     return files;
   }
 
-  private static void addFileSetPrograms(FileSet set, Map<String, Object> files) {
+  private static void addCheckAndReloadProgramsOfFileSet(FileSet set, Map<String, Object> files) {
     String name = "files.sets." + set.name();
     set.check().stream().limit(1).forEach(program -> files.put(name + ".check", program));
     set.reload().stream().limit(1).forEach(program -> files.put(name + ".reload", program));

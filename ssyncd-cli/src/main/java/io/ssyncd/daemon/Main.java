@@ -123,7 +123,7 @@ public final class Main implements Callable<Integer> {
     CommandLine line = commandLine();
     line.setExecutionExceptionHandler(
         (e, commandLine, result) -> {
-          log().error("The daemon is exiting because of an internal error.", e);
+          logger().error("The daemon is exiting because of an internal error.", e);
           return ExitCode.INTERNAL;
         });
     System.exit(line.execute(args));
@@ -150,7 +150,7 @@ public final class Main implements Callable<Integer> {
   /**
    * Returns the options that apply only in pair mode (two members without a configuration file).
    */
-  public static List<OptionSpec> pairOptions(CommandSpec daemon) {
+  public static List<OptionSpec> pairModeOptions(CommandSpec daemon) {
     return Objects.requireNonNull(daemon.mixins().get("pair")).options();
   }
 
@@ -158,16 +158,16 @@ public final class Main implements Callable<Integer> {
    * Returns the options that are not specific to pair mode (two members without a configuration
    * file).
    */
-  public static List<OptionSpec> generalOptions(CommandSpec daemon) {
-    List<OptionSpec> pair = pairOptions(daemon);
+  public static List<OptionSpec> optionsExcludingPairMode(CommandSpec daemon) {
+    List<OptionSpec> pair = pairModeOptions(daemon);
     return daemon.options().stream().filter(option -> !pair.contains(option)).toList();
   }
 
   private static String renderOptionList(CommandLine.Help help) {
-    return help.optionListExcludingGroups(generalOptions(help.commandSpec()))
+    return help.optionListExcludingGroups(optionsExcludingPairMode(help.commandSpec()))
         + help.createHeading(
             "%nPair mode (two members, no configuration file, flags of the C++ ssyncd):%n")
-        + help.optionListExcludingGroups(pairOptions(help.commandSpec()));
+        + help.optionListExcludingGroups(pairModeOptions(help.commandSpec()));
   }
 
   private static void configureUsageExitCode(CommandLine line) {
@@ -197,7 +197,7 @@ public final class Main implements Callable<Integer> {
     }
     try {
       Optional<Settings> settings =
-          PairStartup.resolveSettings(pair, () -> ProcessName.set("ssyncd"));
+          PairStartup.resolveSettings(pair, () -> ProcessName.renameCurrentProcess("ssyncd"));
       return settings.isPresent() ? run(settings.get(), null) : ExitCode.OK;
     } catch (PairStartupException e) {
       return reportStartFailure(e.exitCode(), String.valueOf(e.getMessage()));
@@ -267,7 +267,7 @@ public final class Main implements Callable<Integer> {
     // check.
     List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
-      log().warn("{}: {}", warning.code(), warning.text());
+      logger().warn("{}: {}", warning.code(), warning.text());
       if (BackgroundLauncher.isBackgroundDaemonProcess()) {
         printError("ssyncd: warning: " + warning.text());
       }
@@ -286,7 +286,7 @@ public final class Main implements Callable<Integer> {
   }
 
   private static int reportStartFailure(int exit, String reason) {
-    log().error("{}", reason);
+    logger().error("{}", reason);
     if (BackgroundLauncher.isBackgroundDaemonProcess()) {
       // With "ssyncd -d", also write the reason to standard error, which the launching process
       // shows to the operator.
@@ -318,7 +318,7 @@ public final class Main implements Callable<Integer> {
         || (cause != null && cause.getClass() == FileSystemException.class);
   }
 
-  private static Logger log() {
+  private static Logger logger() {
     return LoggerFactory.getLogger(Main.class);
   }
 }

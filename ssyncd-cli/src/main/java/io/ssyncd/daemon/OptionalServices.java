@@ -5,7 +5,7 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.data.NoDatasetsHandler;
-import io.ssyncd.daemon.files.FileSetServicePart;
+import io.ssyncd.daemon.files.FileSetDaemonIntegration;
 import io.ssyncd.daemon.files.NoFileSetsHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
@@ -29,7 +29,7 @@ final class OptionalServices implements AutoCloseable {
   OptionalServices(Settings settings, HookRunner hooks) {
     services = new ArrayList<>(Services.createAll(settings));
     if (settings.files().isPresent()) {
-      parts.add(FileSetServicePart.fromServices(services));
+      parts.add(FileSetDaemonIntegration.fromServices(services));
     }
     if (settings.data().isPresent()) {
       parts.add(DatasetServiceFactory.create(settings, hooks, services::add));

@@ -36,7 +36,7 @@ public final class ProcessName {
    *
    * @param name the new name, of 1 to {@value #MAX_BYTES} bytes
    */
-  public static void set(String name) {
+  public static void renameCurrentProcess(String name) {
     byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > MAX_BYTES) {
       throw new IllegalArgumentException(
@@ -60,7 +60,7 @@ public final class ProcessName {
    * @return the child, or null if none is needed or its start failed, which is logged. The caller
    *     must keep the reference, or else the child exits.
    */
-  static @Nullable Process startMarkerProcessIfNeeded(String kernelRelease, Path link) {
+  static @Nullable Process startChildForKeepalivedOnOldKernel(String kernelRelease, Path link) {
     Matcher release = RELEASE.matcher(kernelRelease);
     if (!release.lookingAt()
         || kernelNotifiesOfProcessRenames(release.group(1), release.group(2))) {

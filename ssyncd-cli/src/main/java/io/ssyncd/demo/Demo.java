@@ -96,7 +96,7 @@ public final class Demo {
         "%s is the leader. Clients are now creating sticky sessions in its Pound.%n%n",
         leader.name());
     generateTraffic(leader, nodes);
-    return killAndCompare(leader, nodes);
+    return killLeaderAndCompareSessions(leader, nodes);
   }
 
   private void generateTraffic(DemoNode leader, List<DemoNode> nodes) throws InterruptedException {
@@ -118,7 +118,8 @@ public final class Demo {
     }
   }
 
-  private int killAndCompare(DemoNode leader, List<DemoNode> nodes) throws InterruptedException {
+  private int killLeaderAndCompareSessions(DemoNode leader, List<DemoNode> nodes)
+      throws InterruptedException {
     List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
     // Exclude the probe session that ssyncd writes to check that Pound sends session events. Its
     // last access time is 1.
@@ -184,7 +185,7 @@ public final class Demo {
   }
 
   private static Optional<DemoNode> findActiveLeader(List<DemoNode> nodes) {
-    return nodes.stream().filter(DemoNode::isIngesting).findFirst();
+    return nodes.stream().filter(DemoNode::isLeaderReplicatingSessions).findFirst();
   }
 
   private static <T> Optional<T> pollUntilPresent(Supplier<Optional<T>> probe)

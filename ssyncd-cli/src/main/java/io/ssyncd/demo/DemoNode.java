@@ -45,7 +45,8 @@ final class DemoNode implements AutoCloseable {
       Path directory)
       throws IOException, LogRefusedException {
     Path sockets = Files.createDirectories(directory.resolve("pound"));
-    PoundSimulator pound = PoundSimulator.start(farm, sockets, PoundSimulator.Options.DEFAULT);
+    PoundSimulator pound =
+        PoundSimulator.start(farm, sockets, PoundSimulator.SimulatorOptions.DEFAULT);
     LogConfig logConfig =
         new LogConfig(
             name,
@@ -98,7 +99,7 @@ final class DemoNode implements AutoCloseable {
     return node;
   }
 
-  boolean isIngesting() {
+  boolean isLeaderReplicatingSessions() {
     return node.status().state() == NodeState.INGESTING;
   }
 

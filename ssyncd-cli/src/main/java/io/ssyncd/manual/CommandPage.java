@@ -59,7 +59,7 @@ final class CommandPage {
         page.appendIndentedParagraph(description[i]);
       }
     }
-    visibleOwnArguments(command).forEach(this::appendArgument);
+    visibleNonInheritedArguments(command).forEach(this::appendArgument);
     appendFooter(command);
     return this;
   }
@@ -114,7 +114,7 @@ final class CommandPage {
     page.appendIndentedParagraph(name + ": " + formatDescription(argument));
   }
 
-  private static List<ArgSpec> visibleOwnArguments(CommandSpec command) {
+  private static List<ArgSpec> visibleNonInheritedArguments(CommandSpec command) {
     List<ArgSpec> own = new ArrayList<>();
     command.positionalParameters().stream().filter(p -> !p.hidden()).forEach(own::add);
     command.options().stream().filter(o -> !o.inherited() && !o.hidden()).forEach(own::add);
@@ -124,7 +124,7 @@ final class CommandPage {
   /** Returns a command's usage line, without the global options. */
   static String synopsis(CommandSpec command) {
     StringBuilder out = new StringBuilder(command.qualifiedName());
-    for (ArgSpec argument : visibleOwnArguments(command)) {
+    for (ArgSpec argument : visibleNonInheritedArguments(command)) {
       if (argument instanceof OptionSpec option) {
         String text =
             longestName(option) + (option.arity().max() > 0 ? " " + option.paramLabel() : "");

@@ -74,8 +74,8 @@ public final class ConfigurationPage {
     page.append(EXAMPLE).append("```\n");
     String section = null;
     for (Setting setting : SettingsReference.all()) {
-      if (!setting.section().equals(section)) {
-        section = setting.section();
+      if (!setting.topLevelSectionName().equals(section)) {
+        section = setting.topLevelSectionName();
         page.append("\n## ")
             .append(section.isEmpty() ? "Top-level keys" : section)
             .append("\n\n| key | type | default | applied by | description |\n")

@@ -126,12 +126,12 @@ public final class ManPageGenerator {
             + " to inspect and control it.");
     CommandPage commands = new CommandPage(page);
     page.appendSectionHeading("OPTIONS");
-    commands.appendOptions(io.ssyncd.daemon.Main.generalOptions(line.getCommandSpec()));
+    commands.appendOptions(io.ssyncd.daemon.Main.optionsExcludingPairMode(line.getCommandSpec()));
     page.appendSectionHeading("PAIR MODE OPTIONS");
     page.appendText(
         "Pair mode runs two members without a configuration file, and accepts the flags of the C++"
             + " ssyncd.");
-    commands.appendOptions(io.ssyncd.daemon.Main.pairOptions(line.getCommandSpec()));
+    commands.appendOptions(io.ssyncd.daemon.Main.pairModeOptions(line.getCommandSpec()));
     page.appendSectionHeading("COMMANDS");
     line.getSubcommands().values().forEach(commands::appendCommand);
     page.appendSectionHeading("EXAMPLES AND EXIT STATUS");
@@ -161,7 +161,7 @@ public final class ManPageGenerator {
     page.appendSectionHeading("KEYS");
     String before = "";
     for (Setting setting : SettingsReference.all()) {
-      String group = setting.section();
+      String group = setting.topLevelSectionName();
       if (!group.equals(before)) {
         page.appendSubsectionHeading(group);
         before = group;

@@ -88,7 +88,7 @@ class ManualTest {
    * warning codes.
    */
   @Test
-  void everyLiteralWarningCodeIsInTheCatalogue() throws IOException {
+  void warningCatalogueListsEveryWarningCodeUsedInSourceFiles() throws IOException {
     Set<String> codes = new TreeSet<>();
     try (Stream<Path> files = Files.walk(REPOSITORY_ROOT)) {
       for (Path file :

@@ -21,10 +21,10 @@ class ProcessNameTest {
     Path comm = Path.of("/proc", Long.toString(ProcessHandle.current().pid()), "comm");
     String before = Files.readString(comm).strip();
     try {
-      ProcessName.set("ssyncd");
+      ProcessName.renameCurrentProcess("ssyncd");
       assertThat(Files.readString(comm)).isEqualTo("ssyncd\n");
     } finally {
-      ProcessName.set(before);
+      ProcessName.renameCurrentProcess(before);
     }
   }
 
@@ -34,15 +34,17 @@ class ProcessNameTest {
    */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void helperProcessForKeepalivedStartsOnlyOnOldKernelsAndExitsWithDaemon(@TempDir Path directory)
+  void startsProcessForKeepalivedToTrackOnlyBeforeLinux515(@TempDir Path directory)
       throws Exception {
     for (String recent : List.of("5.15.0-91-generic", "6.1.0-18-amd64", "10.0")) {
-      assertThat(ProcessName.startMarkerProcessIfNeeded(recent, directory.resolve("ssyncd")))
+      assertThat(
+              ProcessName.startChildForKeepalivedOnOldKernel(recent, directory.resolve("ssyncd")))
           .as(recent)
           .isNull();
     }
     for (String old : List.of("5.10.0-28-amd64", "4.18.0-553.el8_10.x86_64")) {
-      Process companion = ProcessName.startMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
+      Process companion =
+          ProcessName.startChildForKeepalivedOnOldKernel(old, directory.resolve("ssyncd"));
       Path comm = Path.of("/proc", Long.toString(companion.pid()), "comm");
       await().atMost(30, TimeUnit.SECONDS).until(() -> Files.readString(comm).equals("ssyncd\n"));
       // Closing the companion's standard input simulates the daemon's exit, including by kill -9.
@@ -53,7 +55,8 @@ class ProcessNameTest {
 
   @Test
   void rejectsEmptyOrTooLongProcessName() {
-    assertThatIllegalArgumentException().isThrownBy(() -> ProcessName.set("sixteen bytes ab"));
-    assertThatIllegalArgumentException().isThrownBy(() -> ProcessName.set(""));
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> ProcessName.renameCurrentProcess("sixteen bytes ab"));
+    assertThatIllegalArgumentException().isThrownBy(() -> ProcessName.renameCurrentProcess(""));
   }
 }

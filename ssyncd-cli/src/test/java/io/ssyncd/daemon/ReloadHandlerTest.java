@@ -122,14 +122,19 @@ public class ReloadHandlerTest {
   }
 
   @Test
-  void reopensFarmOnlyWhenItsOwnOrSharedHttpSettingsChange() {
+  void reloadAffectsFarmOnlyWhenFarmOrSharedHttpSettingsChange() {
     Feed shop = Feed.farm("shop");
     Feed other = Feed.farm("my shop");
-    assertThat(new ChangedFeeds(Set.of("http.farms.shop.config"))).accepts(shop).rejects(other);
-    assertThat(new ChangedFeeds(Set.of("http.farms.\"my shop\""))).accepts(other).rejects(shop);
-    assertThat(new ChangedFeeds(Set.of("http.thinning.least"))).accepts(shop, other);
+    assertThat(new ReopenAfterReloadPredicate(Set.of("http.farms.shop.config")))
+        .accepts(shop)
+        .rejects(other);
+    assertThat(new ReopenAfterReloadPredicate(Set.of("http.farms.\"my shop\"")))
+        .accepts(other)
+        .rejects(shop);
+    assertThat(new ReopenAfterReloadPredicate(Set.of("http.thinning.least"))).accepts(shop, other);
     assertThat(
-            new ChangedFeeds(Set.of("http.materialise", "follower.cpu-percent", "recent.interval")))
+            new ReopenAfterReloadPredicate(
+                Set.of("http.materialise", "follower.cpu-percent", "recent.interval")))
         .rejects(shop, other);
   }
 

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A replica becomes live through {@link #prepareToGoLive} and {@link #goLive}. A live dataset
  * becomes a replica through {@link #takeOffline}, a last snapshot, and {@link #convertToReplica}.
  *
- * <p>The process may crash between any two commands. After {@link #recover}, the last complete
- * generation, or a later one, is still complete. Conflicting data is never destroyed; it becomes a
- * preserved copy whose name contains the {@code epoch} argument.
+ * <p>The process may crash between any two commands. After {@link #recoverInterruptedOperations},
+ * the last complete generation, or a later one, is still complete. Conflicting data is never
+ * destroyed; it becomes a preserved copy whose name contains the {@code epoch} argument.
  */
 public interface DatasetDriver {
   /**
@@ -21,7 +21,7 @@ public interface DatasetDriver {
    * briefly cache snapshot listings, provided that it changes nothing on disk. Caching is off
    * before the first call.
    */
-  default void beginCycle() {}
+  default void beginReplicationCycle() {}
 
   /**
    * Throws an exception with the reason if this host cannot hold the dataset. Changes nothing on
@@ -32,7 +32,7 @@ public interface DatasetDriver {
   /**
    * Creates the location for replicas if needed, and completes or undoes interrupted operations.
    */
-  void recover(long epoch) throws IOException;
+  void recoverInterruptedOperations(long epoch) throws IOException;
 
   /**
    * Returns the ZFS GUID or btrfs UUID of the dataset at the location that applications use. A
@@ -65,8 +65,8 @@ public interface DatasetDriver {
 
   /**
    * Makes the live dataset inaccessible to applications. Unrelated data at the live location
-   * becomes a preserved copy. Fails with {@link DatasetException.Reason#BUSY} if the dataset is in
-   * use.
+   * becomes a preserved copy. Fails with {@link DatasetException.FailureReason#BUSY} if the dataset
+   * is in use.
    */
   void takeOffline(long epoch) throws IOException;
 
@@ -82,7 +82,7 @@ public interface DatasetDriver {
    *
    * @param to the generation to return to, or null to move the entire replica into a preserved copy
    */
-  void rewind(@Nullable GenerationName to, long epoch) throws IOException;
+  void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException;
 
   /**
    * Prepares to make the replica's newest snapshot writable for applications. Returns the ID that
@@ -118,7 +118,7 @@ public interface DatasetDriver {
    * @param bases the snapshots that other members need for incremental transfers; they are kept as
    *     bookmarks if the file system supports bookmarks
    */
-  void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
+  void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
 
   /** Returns the free space, the preserved copies and the problems that affect this dataset. */
   DiskStatus diskStatus() throws IOException;

@@ -3,12 +3,12 @@ package io.ssyncd.data;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 
-/** A failed dataset operation. Its {@link Reason} determines how the caller reacts. */
+/** A failed dataset operation. Its {@link FailureReason} determines how the caller reacts. */
 public final class DatasetException extends IOException {
   private static final long serialVersionUID = 1;
 
   /** The category of a failure. */
-  public enum Reason {
+  public enum FailureReason {
     /** The operation is not allowed, so retrying will not help. */
     REFUSED,
     /** The disk is full. */
@@ -21,25 +21,25 @@ public final class DatasetException extends IOException {
     FAILED
   }
 
-  private final Reason reason;
+  private final FailureReason reason;
 
   /** Creates an exception whose message is shown to operators. */
-  public DatasetException(Reason reason, String message) {
+  public DatasetException(FailureReason reason, String message) {
     super(message);
     this.reason = reason;
   }
 
-  /** Creates an exception with the reason {@link Reason#REFUSED}. */
+  /** Creates an exception with the reason {@link FailureReason#REFUSED}. */
   public static DatasetException refused(String message) {
-    return new DatasetException(Reason.REFUSED, message);
+    return new DatasetException(FailureReason.REFUSED, message);
   }
 
-  /** Classifies any exception. Unrecognised exceptions count as {@link Reason#FAILED}. */
-  public static Reason reasonOf(Exception failure) {
+  /** Classifies any exception. Unrecognised exceptions count as {@link FailureReason#FAILED}. */
+  public static FailureReason reasonOf(Exception failure) {
     if (failure instanceof FileSystemException fileError
         && "No space left on device".equals(fileError.getReason())) {
-      return Reason.FULL;
+      return FailureReason.FULL;
     }
-    return failure instanceof DatasetException known ? known.reason : Reason.FAILED;
+    return failure instanceof DatasetException known ? known.reason : FailureReason.FAILED;
   }
 }

@@ -6,8 +6,8 @@ import java.util.List;
 
 /**
  * The operator API for a member's datasets. Commands block until they finish. They throw a {@link
- * DatasetException} with {@link DatasetException.Reason#REFUSED} for invalid requests, such as an
- * unknown dataset; other failures may be temporary. Thread-safe.
+ * DatasetException} with {@link DatasetException.FailureReason#REFUSED} for invalid requests, such
+ * as an unknown dataset; other failures may be temporary. Thread-safe.
  */
 public interface Datasets extends AutoCloseable {
   /** Returns the status of all datasets, sorted by name. Never blocks. */

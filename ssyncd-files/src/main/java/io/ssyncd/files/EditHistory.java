@@ -26,7 +26,7 @@ public final class EditHistory {
    * Records the directory's current entries. The history of paths that match the base version is
    * discarded.
    */
-  public void observe(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
+  public void recordDirectoryState(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
     historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
@@ -69,7 +69,7 @@ public final class EditHistory {
    * Returns whether the local file at the entry's path had the same content as the entry at some
    * time since the base version was installed.
    */
-  boolean contains(TreeEntry entry) {
+  boolean hadSameContentEarlier(TreeEntry entry) {
     return historyByPath.getOrDefault(entry.path(), List.of()).stream()
         .anyMatch(seen -> ThreeWayMerge.hasSameContent(seen, entry));
   }

@@ -16,11 +16,11 @@ public final class EditsRefusedException extends IOException {
         "the unpublished edits on this member prevent the service from being reloaded: "
             + cause.getMessage(),
         cause);
-    this.busy = cause.reason() == RefusedException.Reason.BUSY;
+    this.busy = cause.reason() == RefusedException.RefusalReason.BUSY;
   }
 
   /** Returns whether a file was still being written, so that the check could not run. */
-  public boolean isBusy() {
+  public boolean isFileStillBeingWritten() {
     return busy;
   }
 }

@@ -41,7 +41,7 @@ public record FileSetStatus(
       long readMs,
       String text) {
     /** Returns the status of a member that has not reported on this file set. */
-    public static MemberCopyStatus unreported(String name, boolean reachable) {
+    public static MemberCopyStatus forMemberWithoutReport(String name, boolean reachable) {
       return new MemberCopyStatus(
           name,
           reachable,

@@ -48,7 +48,7 @@ public interface FileSets extends AutoCloseable {
    * Installs the last version that this host has stored, without needing a quorum, and returns that
    * version.
    */
-  CompletableFuture<FileSetVersion> restoreLastKnown(String set);
+  CompletableFuture<FileSetVersion> restoreLastStoredVersion(String set);
 
   /**
    * Acknowledges a file set's conflict copies (backups of overwritten local edits) on all members,
@@ -57,7 +57,7 @@ public interface FileSets extends AutoCloseable {
    *
    * @return one result for each member that reported copies
    */
-  CompletableFuture<List<Dismissal>> dismiss(String set);
+  CompletableFuture<List<ConflictDismissalResult>> dismissConflictCopies(String set);
 
   /** Returns the number of this member's undismissed conflict copies, by set. Never blocks. */
   SortedMap<String, Integer> conflictCopyCounts();
@@ -87,7 +87,7 @@ public interface FileSets extends AutoCloseable {
   /**
    * Returns the counters by name: {@code scans}, {@code scan_ms}, {@code overflows}, {@code
    * fetched_bytes}, {@code published}, {@code publish_ms}, and {@code refused_} followed by a
-   * {@link RefusedException.Reason} in lower case.
+   * {@link RefusedException.RefusalReason} in lower case.
    */
   SortedMap<String, Long> counters();
 

@@ -37,7 +37,7 @@ public interface LocalTree extends AutoCloseable {
    * Returns whether the kernel reports file changes. If not, the inotify watch limit was reached,
    * and scans run more often.
    */
-  boolean isWatched();
+  boolean receivesFileChangeEvents();
 
   /**
    * Returns how often file change events were lost because the kernel's or the JVM's event queue
@@ -50,7 +50,7 @@ public interface LocalTree extends AutoCloseable {
    * has changed for the configured {@code settle} time. Files that the scan left out ({@link
    * #withheldPaths}) may still be changing. A scan can become due before the files are stable.
    */
-  boolean isSettled();
+  boolean isStableEnoughToPublish();
 
   /**
    * Returns the paths whose local changes the last scan excluded from replication, such as files
@@ -144,7 +144,8 @@ public interface LocalTree extends AutoCloseable {
    *
    * @param before the version on which {@code rolledBack} was based
    */
-  void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException;
+  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest before)
+      throws IOException;
 
   /** Merges a staged version into the live directory. */
   default boolean installVersion(long version, Manifest next) throws IOException {

@@ -15,16 +15,16 @@ final class NativeSha256 extends MessageDigest {
   /** A buffer size that exceeds {@code SHA256_CTX} in every OpenSSL release. */
   private static final int CONTEXT_BYTES = 256;
 
-  private static final @Nullable Crypto CRYPTO = load();
+  private static final @Nullable LibCrypto CRYPTO = loadLibCrypto();
 
-  private final Crypto crypto;
+  private final LibCrypto crypto;
   private final byte[] context = new byte[CONTEXT_BYTES];
 
   /**
    * The libcrypto functions for SHA-256; see {@code man 3 SHA256_Init}. The interface is public
    * because jnr-ffi requires it.
    */
-  public interface Crypto {
+  public interface LibCrypto {
     int SHA256_Init(byte[] context);
 
     int SHA256_Update(byte[] context, ByteBuffer data, @size_t long length);
@@ -32,9 +32,9 @@ final class NativeSha256 extends MessageDigest {
     int SHA256_Final(byte[] digest, byte[] context);
   }
 
-  private static @Nullable Crypto load() {
+  private static @Nullable LibCrypto loadLibCrypto() {
     try {
-      Crypto crypto = LibraryLoader.create(Crypto.class).load("crypto");
+      LibCrypto crypto = LibraryLoader.create(LibCrypto.class).load("crypto");
       return crypto.SHA256_Init(new byte[CONTEXT_BYTES]) == 1 ? crypto : null;
     } catch (LinkageError e) {
       // A LinkageError means that OpenSSL's libcrypto is not installed, or no longer exports the
@@ -43,7 +43,7 @@ final class NativeSha256 extends MessageDigest {
     }
   }
 
-  private NativeSha256(Crypto crypto) {
+  private NativeSha256(LibCrypto crypto) {
     super("SHA-256");
     this.crypto = crypto;
     engineReset();
@@ -61,7 +61,7 @@ final class NativeSha256 extends MessageDigest {
 
   @Override
   protected void engineReset() {
-    checkResult(crypto.SHA256_Init(context));
+    requireOpenSslSuccess(crypto.SHA256_Init(context));
   }
 
   @Override
@@ -72,19 +72,20 @@ final class NativeSha256 extends MessageDigest {
   @Override
   protected void engineUpdate(byte[] input, int offset, int length) {
     if (length > 0) {
-      checkResult(crypto.SHA256_Update(context, ByteBuffer.wrap(input, offset, length), length));
+      requireOpenSslSuccess(
+          crypto.SHA256_Update(context, ByteBuffer.wrap(input, offset, length), length));
     }
   }
 
   @Override
   protected byte[] engineDigest() {
     byte[] digest = new byte[Hash.LENGTH];
-    checkResult(crypto.SHA256_Final(digest, context));
+    requireOpenSslSuccess(crypto.SHA256_Final(digest, context));
     engineReset();
     return digest;
   }
 
-  private static void checkResult(int result) {
+  private static void requireOpenSslSuccess(int result) {
     if (result != 1) {
       throw new IllegalStateException("OpenSSL failed to compute a SHA-256 hash");
     }

@@ -7,10 +7,10 @@ package io.ssyncd.files;
 public final class RefusedException extends Exception {
   private static final long serialVersionUID = 1;
 
-  private final Reason reason;
+  private final RefusalReason reason;
 
   /** The category of the rejection, which is also used in metric names. */
-  public enum Reason {
+  public enum RefusalReason {
     /** The set's {@code check} command failed. */
     CHECK,
     /** The set's {@code reload} command failed. */
@@ -35,12 +35,12 @@ public final class RefusedException extends Exception {
     CONFLICT
   }
 
-  public RefusedException(Reason reason, String text) {
+  public RefusedException(RefusalReason reason, String text) {
     super(text);
     this.reason = reason;
   }
 
-  public Reason reason() {
+  public RefusalReason reason() {
     return reason;
   }
 }

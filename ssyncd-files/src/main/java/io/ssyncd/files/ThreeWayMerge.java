@@ -77,7 +77,9 @@ public final class ThreeWayMerge {
     boolean keepsLocal =
         !hasSameContent(local, base)
             && !hasSameContent(local, incoming)
-            && (incoming == null || hasSameContent(incoming, base) || history.contains(incoming));
+            && (incoming == null
+                || hasSameContent(incoming, base)
+                || history.hadSameContentEarlier(incoming));
     TreeEntry content = keepsLocal ? local : incoming;
     if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
       return content;

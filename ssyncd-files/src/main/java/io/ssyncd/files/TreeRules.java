@@ -1,6 +1,6 @@
 package io.ssyncd.files;
 
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.session.Bytes;
 import java.util.HashSet;
@@ -52,9 +52,9 @@ public final class TreeRules {
     for (TreeEntry entry : entries) {
       String path = entry.path();
       checkPath(path);
-      requireSafeEntry(
+      rejectAsUnsafeUnless(
           Manifest.comparePaths(before, path) < 0, path, "is out of order in the file list");
-      requireSafeEntry(
+      rejectAsUnsafeUnless(
           directories.contains(parentPath(path)), path, "has no parent directory in the file list");
       before = path;
       checkEntry(entry);
@@ -89,7 +89,7 @@ public final class TreeRules {
 
   private static RefusedException limitExceededException(String limit, String path) {
     return new RefusedException(
-        Reason.BOUND,
+        RefusalReason.BOUND,
         "the file set exceeds its limit of "
             + limit
             + ". "
@@ -102,24 +102,24 @@ public final class TreeRules {
   public static void checkPath(String path) throws RefusedException {
     if (exceedsUtf8Length(path, MAX_PATH_BYTES)) {
       throw new RefusedException(
-          Reason.BOUND,
+          RefusalReason.BOUND,
           path.substring(0, 60)
               + "... exceeds the path length limit of "
               + MAX_PATH_BYTES
               + " bytes");
     }
-    requireSafeEntry(isPrintable(path), path, "is empty or contains a control character");
+    rejectAsUnsafeUnless(isPrintable(path), path, "is empty or contains a control character");
     String[] parts = path.split("/", -1);
     if (parts.length > MAX_DEPTH) {
       throw new RefusedException(
-          Reason.BOUND, path + " exceeds the limit of " + MAX_DEPTH + " directory levels");
+          RefusalReason.BOUND, path + " exceeds the limit of " + MAX_DEPTH + " directory levels");
     }
     for (String part : parts) {
-      requireSafeEntry(
+      rejectAsUnsafeUnless(
           !part.isEmpty() && !part.equals(".") && !part.equals(".."),
           path,
           "must be a relative path without empty, . or .. components");
-      requireSafeEntry(
+      rejectAsUnsafeUnless(
           !part.equals(METADATA_DIRECTORY), path, "uses a name that is reserved for ssyncd");
     }
   }
@@ -127,32 +127,32 @@ public final class TreeRules {
   private static void checkEntry(TreeEntry entry) throws RefusedException {
     String path = entry.path();
     boolean file = entry.type() == Type.FILE;
-    requireSafeEntry(
+    rejectAsUnsafeUnless(
         (entry.mode() & ~PERMISSIONS) == 0,
         path,
         "has mode bits other than read, write and execute");
-    requireSafeEntry(
+    rejectAsUnsafeUnless(
         isValidAccountName(entry.owner()) && isValidAccountName(entry.group()),
         path,
         "has an invalid owner or group name");
-    requireSafeEntry(
+    rejectAsUnsafeUnless(
         file == (entry.hash() != null),
         path,
         "must have a content hash if and only if it is a regular file");
-    requireSafeEntry(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
+    rejectAsUnsafeUnless(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
     String target = entry.target();
-    requireSafeEntry(
+    rejectAsUnsafeUnless(
         (entry.type() == Type.LINK) == (target != null),
         path,
         "must have a link target if and only if it is a symbolic link");
-    requireSafeEntry(
+    rejectAsUnsafeUnless(
         target == null || isPrintable(target),
         path,
         "has a link target that is empty or contains a control character");
     checkSize(path, entry.size());
     if (target != null && exceedsUtf8Length(target, MAX_PATH_BYTES)) {
       throw new RefusedException(
-          Reason.BOUND, path + " is a symbolic link whose target is too long");
+          RefusalReason.BOUND, path + " is a symbolic link whose target is too long");
     }
   }
 
@@ -160,7 +160,7 @@ public final class TreeRules {
   public static void checkSize(String path, long size) throws RefusedException {
     if (size > MAX_FILE_BYTES) {
       throw new RefusedException(
-          Reason.BOUND,
+          RefusalReason.BOUND,
           path
               + " exceeds the limit of "
               + MAX_FILE_BYTES / MIB
@@ -179,7 +179,7 @@ public final class TreeRules {
       String target = entry.target();
       if (target != null && linkEscapesRoot(root, entry.path(), target)) {
         throw new RefusedException(
-            Reason.UNSAFE,
+            RefusalReason.UNSAFE,
             entry.path()
                 + " links to "
                 + target
@@ -245,10 +245,10 @@ public final class TreeRules {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void requireSafeEntry(boolean condition, String path, String text)
+  private static void rejectAsUnsafeUnless(boolean condition, String path, String text)
       throws RefusedException {
     if (!condition) {
-      throw new RefusedException(Reason.UNSAFE, replaceControlCharacters(path) + " " + text);
+      throw new RefusedException(RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + text);
     }
   }
 

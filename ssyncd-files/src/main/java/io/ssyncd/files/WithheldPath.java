@@ -53,7 +53,7 @@ public record WithheldPath(String path, Cause cause) {
     boolean temporary =
         all.stream().allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
     return new RefusedException(
-        temporary ? RefusedException.Reason.BUSY : RefusedException.Reason.UNSAFE,
+        temporary ? RefusedException.RefusalReason.BUSY : RefusedException.RefusalReason.UNSAFE,
         prefix + describe(all));
   }
 }

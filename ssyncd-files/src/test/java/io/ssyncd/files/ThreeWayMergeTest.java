@@ -44,7 +44,7 @@ class ThreeWayMergeTest {
   }
 
   private void observe(String base, String local) {
-    history.observe(tree(base).byPath(), tree(local).byPath());
+    history.recordDirectoryState(tree(base).byPath(), tree(local).byPath());
   }
 
   @ParameterizedTest(name = "{0}")
@@ -88,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingContentMatchingEditOlderThanBaseVersionIsAConflict() {
+  void incomingContentWinsWhenItMatchesOnlyAnEditMadeBeforeBaseVersion() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");

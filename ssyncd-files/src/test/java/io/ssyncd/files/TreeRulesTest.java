@@ -3,7 +3,7 @@ package io.ssyncd.files;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.TreeEntry.Type;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -38,7 +38,7 @@ class TreeRulesTest {
     return new TreeEntry(path, type, mode, "root", "haproxy", 1_000, size, hash, target);
   }
 
-  private static void assertRefused(Reason reason, TreeEntry... entries) {
+  private static void assertRefused(RefusalReason reason, TreeEntry... entries) {
     assertThatThrownBy(() -> TreeRules.validateEntries(List.of(entries)))
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason));
@@ -93,35 +93,35 @@ class TreeRulesTest {
         "a\0b"
       })
   void rejectsInvalidPath(String path) {
-    assertRefused(Reason.UNSAFE, directory("a"), file(path));
-    assertRefused(Reason.UNSAFE, file(path));
+    assertRefused(RefusalReason.UNSAFE, directory("a"), file(path));
+    assertRefused(RefusalReason.UNSAFE, file(path));
   }
 
   @Test
   void rejectsUnsafeOrInconsistentEntries() {
-    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 04755, 5, HASH, null));
-    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 02755, 5, HASH, null));
-    assertRefused(Reason.UNSAFE, entry("a", Type.FILE, 0640, -1, HASH, null));
-    assertRefused(Reason.UNSAFE, link("a", ""));
-    assertRefused(Reason.UNSAFE, file("b"), file("a"));
-    assertRefused(Reason.UNSAFE, file("a"), file("a"));
-    assertRefused(Reason.UNSAFE, file("a"), file("a/b"));
-    assertRefused(Reason.UNSAFE, link("a", "b"), file("a/b"));
-    assertRefused(Reason.UNSAFE, file("no/directory"));
+    assertRefused(RefusalReason.UNSAFE, entry("a", Type.FILE, 04755, 5, HASH, null));
+    assertRefused(RefusalReason.UNSAFE, entry("a", Type.FILE, 02755, 5, HASH, null));
+    assertRefused(RefusalReason.UNSAFE, entry("a", Type.FILE, 0640, -1, HASH, null));
+    assertRefused(RefusalReason.UNSAFE, link("a", ""));
+    assertRefused(RefusalReason.UNSAFE, file("b"), file("a"));
+    assertRefused(RefusalReason.UNSAFE, file("a"), file("a"));
+    assertRefused(RefusalReason.UNSAFE, file("a"), file("a/b"));
+    assertRefused(RefusalReason.UNSAFE, link("a", "b"), file("a/b"));
+    assertRefused(RefusalReason.UNSAFE, file("no/directory"));
   }
 
   @Test
   void rejectsTreesBeyondFileSetLimits() {
     assertRefused(
-        Reason.BOUND, entry("a", Type.FILE, 0640, TreeRules.MAX_FILE_BYTES + 1, HASH, null));
-    assertRefused(Reason.BOUND, file("a".repeat(TreeRules.MAX_PATH_BYTES + 1)));
-    assertRefused(Reason.BOUND, files(TreeRules.MAX_FILES + 1, 1));
-    assertRefused(Reason.BOUND, files(7, TreeRules.MAX_FILE_BYTES));
+        RefusalReason.BOUND, entry("a", Type.FILE, 0640, TreeRules.MAX_FILE_BYTES + 1, HASH, null));
+    assertRefused(RefusalReason.BOUND, file("a".repeat(TreeRules.MAX_PATH_BYTES + 1)));
+    assertRefused(RefusalReason.BOUND, files(TreeRules.MAX_FILES + 1, 1));
+    assertRefused(RefusalReason.BOUND, files(7, TreeRules.MAX_FILE_BYTES));
     List<TreeEntry> deep = new ArrayList<>(List.of(directory("d")));
     for (int i = 0; i < TreeRules.MAX_DEPTH; i++) {
       deep.add(directory(deep.get(i).path() + "/d"));
     }
-    assertRefused(Reason.BOUND, deep.toArray(TreeEntry[]::new));
+    assertRefused(RefusalReason.BOUND, deep.toArray(TreeEntry[]::new));
   }
 
   @Test
@@ -163,7 +163,7 @@ class TreeRulesTest {
 
   /** Any input must either decode to a valid manifest or cause an IOException. */
   @Test
-  void corruptManifestDecodesValidlyOrThrowsIoException() {
+  void decodingCorruptManifestYieldsValidManifestOrIoException() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
     byte[] intact = ManifestCodec.encode(validManifest());

@@ -80,7 +80,7 @@ public final class BatchBuilder {
     Integer scope = indexesByName.get(name);
     byte[] newName = scope == null ? EntryCodec.encodeUtf8(new Scope(kind, name).name()) : NONE;
     int scopeBytes = scope == null ? 2 + newName.length : 0;
-    int mutationBytes = 1 + 2 + bodySize(mutation);
+    int mutationBytes = 1 + 2 + encodedRecordOrKeySize(mutation);
     boolean newForm = !kind.isReadByAll() && !forms.contains(kind.code());
     int formBytes = newForm ? 2 : 0;
     if (size() + formBytes + scopeBytes + mutationBytes > maxBytes) {
@@ -122,7 +122,7 @@ public final class BatchBuilder {
    */
   public int size() {
     return EntryCodec.MAX_BATCH_HEADER
-        + EntryCodec.formListSize(forms.size())
+        + EntryCodec.formatExtensionListSize(forms.size())
         + scopes.position()
         + mutations.position();
   }
@@ -188,7 +188,7 @@ public final class BatchBuilder {
    * @param last whether this is the final entry of the purge
    */
   public byte[] encodePurge(int padding, boolean last) {
-    int length = EntryCodec.PURGE_HEADER + EntryCodec.formListSize(forms.size());
+    int length = EntryCodec.PURGE_HEADER + EntryCodec.formatExtensionListSize(forms.size());
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(
@@ -227,7 +227,7 @@ public final class BatchBuilder {
     }
   }
 
-  private static int bodySize(Mutation mutation) {
+  private static int encodedRecordOrKeySize(Mutation mutation) {
     if (mutation instanceof Mutation.Put put) {
       return RecordCodec.size(put.session());
     }

@@ -242,7 +242,8 @@ public final class EntryCodec {
       }
       return builder.encodePart(restore.request(), part.number());
     }
-    ByteBuffer to = putUuid(allocateEntry(RESTORE, 16 + 1 + stepBodySize(step)), restore.request());
+    ByteBuffer to =
+        putUuid(allocateEntry(RESTORE, 16 + 1 + restoreStepBodySize(step)), restore.request());
     if (step instanceof Entry.RestoreStep.Begin begin) {
       to.put((byte) RESTORE_BEGIN).putLong(begin.savedAtMs());
     } else if (step instanceof Entry.RestoreStep.End end) {
@@ -253,7 +254,7 @@ public final class EntryCodec {
     return to.array();
   }
 
-  private static int stepBodySize(Entry.RestoreStep step) {
+  private static int restoreStepBodySize(Entry.RestoreStep step) {
     if (step instanceof Entry.RestoreStep.Begin) {
       return 8;
     }
@@ -299,7 +300,7 @@ public final class EntryCodec {
    * bytes for the body.
    */
   static ByteBuffer allocateEntry(Set<Integer> forms, int type, int length) {
-    ByteBuffer to = ByteBuffer.allocate(2 + formListSize(forms.size()) + length);
+    ByteBuffer to = ByteBuffer.allocate(2 + formatExtensionListSize(forms.size()) + length);
     if (forms.isEmpty()) {
       to.put((byte) VERSION);
     } else {
@@ -313,7 +314,7 @@ public final class EntryCodec {
    * Returns how many bytes a log entry's header needs to list the given number of format
    * extensions. A format extension is an optional feature that a member needs to apply the entry.
    */
-  static int formListSize(int forms) {
+  static int formatExtensionListSize(int forms) {
     return forms == 0 ? 0 : 1 + forms;
   }
 

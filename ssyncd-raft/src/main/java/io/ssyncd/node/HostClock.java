@@ -169,8 +169,8 @@ public final class HostClock {
   private void updateClockError() {
     long measured =
         peerClockOffsetsMs.isEmpty()
-            ? -steppedBackMs()
-            : wallMinusMonotonicMs - medianClockOffsetMs();
+            ? -netBackwardStepMs()
+            : wallMinusMonotonicMs - medianWallMinusMonotonicMs();
     // Ignore small changes of the measured clock error, so that measurement jitter does not shift
     // record timestamps.
     if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
@@ -180,7 +180,7 @@ public final class HostClock {
     }
   }
 
-  private long medianClockOffsetMs() {
+  private long medianWallMinusMonotonicMs() {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {
@@ -249,10 +249,10 @@ public final class HostClock {
    */
   public synchronized long behindMillis() {
     long unused = millis();
-    return steppedBackMs();
+    return netBackwardStepMs();
   }
 
-  private long steppedBackMs() {
+  private long netBackwardStepMs() {
     return netStepsMs < 0 && -netStepsMs <= MAX_CORRECTED_BACKWARD_STEP.toMillis()
         ? -netStepsMs
         : 0;

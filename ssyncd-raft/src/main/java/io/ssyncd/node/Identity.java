@@ -56,7 +56,7 @@ public record Identity(String cluster, String member) {
         directory.resolve("identity"),
         directory.resolve("identity.next"),
         text.getBytes(StandardCharsets.UTF_8),
-        AtomicFile.Sync.CONTENT_AND_DIRECTORY);
+        AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
   }
 
   public String text() {

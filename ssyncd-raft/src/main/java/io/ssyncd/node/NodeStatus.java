@@ -218,7 +218,7 @@ public record NodeStatus(
      * Returns the status of a configured farm, or group of tables or maps, whose replication an
      * operator has stopped.
      */
-    public static FeedStatus ofStopped(Feed feed, SinkStatus sink) {
+    public static FeedStatus ofStoppedReplication(Feed feed, SinkStatus sink) {
       return new FeedStatus(
           feed,
           /* started= */ false,

@@ -53,7 +53,7 @@ public final class SyncNode implements AutoCloseable {
   private final ReplicatedLog raft;
   private volatile List<EndpointFactory> endpoints;
   private volatile List<Feed> configured;
-  private final VipWatch.Host host;
+  private final VipWatch.HostNetworkState host;
   private final ClusterServices services;
   private final SessionTable table;
   private final NodeLifecycle lifecycle;
@@ -82,7 +82,7 @@ public final class SyncNode implements AutoCloseable {
       ReplicatedLog log,
       List<EndpointFactory> endpoints,
       List<ClusterService> services) {
-    this(config, log, endpoints, services, NodeTuning.defaults(), VipWatch.Host.KERNEL);
+    this(config, log, endpoints, services, NodeTuning.defaults(), VipWatch.HostNetworkState.KERNEL);
   }
 
   SyncNode(
@@ -91,7 +91,7 @@ public final class SyncNode implements AutoCloseable {
       List<EndpointFactory> endpoints,
       List<ClusterService> services,
       NodeTuning tuning,
-      VipWatch.Host host) {
+      VipWatch.HostNetworkState host) {
     this.config = config;
     this.raft = log;
     this.endpoints = List.copyOf(endpoints);
@@ -110,7 +110,8 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeComponents.Observers observers = new NodeComponents.Observers(listeners, statusParts);
+    NodeComponents.ListenersAndStatusParts observers =
+        new NodeComponents.ListenersAndStatusParts(listeners, statusParts);
     lifecycle.start(
         directory ->
             new NodeComponents(
@@ -318,7 +319,7 @@ public final class SyncNode implements AutoCloseable {
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
-    return requireStarted().digests.compare();
+    return requireStarted().digests.compareMemberDigests();
   }
 
   /**
@@ -437,7 +438,7 @@ public final class SyncNode implements AutoCloseable {
    * if elected, or empty if it would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(requireStarted().transfers.betterLeader());
+    return Optional.ofNullable(requireStarted().transfers.betterPreparedSuccessor());
   }
 
   /**
@@ -494,8 +495,8 @@ public final class SyncNode implements AutoCloseable {
    * Returns whether this member has caught up with the Raft log since startup, so that an
    * operator's {@code clear} command also empties its kernel tables. For tests.
    */
-  boolean isReadyForClears() {
-    return requireStarted().clears.isStartupBarrierComplete();
+  boolean canApplyClearCommandsToKernel() {
+    return requireStarted().clears.isStartupReadBarrierComplete();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */

@@ -31,7 +31,7 @@ public final class KeyName {
    */
   public static String of(HttpKey key) {
     String service = key.farm() + '/' + key.listener() + '/' + key.service() + '/';
-    return of(Bytes.utf8(service), key.key());
+    return computePseudonym(Bytes.utf8(service), key.key());
   }
 
   /** Returns the pseudonym of a record key of any kind. */
@@ -40,15 +40,15 @@ public final class KeyName {
       return of(http);
     }
     Bytes keyBytes = key instanceof OpaqueKey opaque ? opaque.key() : ((RecentKey) key).address();
-    return of(Bytes.utf8(key.kind().word() + '/' + key.scopeName() + '/'), keyBytes);
+    return computePseudonym(Bytes.utf8(key.kind().word() + '/' + key.scopeName() + '/'), keyBytes);
   }
 
   /** Returns the pseudonym of raw key bytes, as eight hexadecimal digits. */
   public static String of(Bytes key) {
-    return of(Bytes.EMPTY, key);
+    return computePseudonym(Bytes.EMPTY, key);
   }
 
-  private static String of(Bytes service, Bytes key) {
+  private static String computePseudonym(Bytes service, Bytes key) {
     MessageDigest digest = sha256();
     digest.update(SALT);
     digest.update(service.toArray());

@@ -92,7 +92,7 @@ final class AppliedRequests {
    * Returns the sum of the requests' hashes. Each hash includes the log index, so the sum also
    * reflects the order.
    */
-  long hashSum() {
+  long sumOfRequestHashes() {
     return hashSum;
   }
 

@@ -53,7 +53,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     return scope;
   }
 
-  long hashSum() {
+  long sumOfRecordHashes() {
     return hashSum;
   }
 

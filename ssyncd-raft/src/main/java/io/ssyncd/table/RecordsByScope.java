@@ -104,8 +104,8 @@ final class RecordsByScope {
   }
 
   /** Returns the sum of the hashes of all records. */
-  long hashSum() {
-    return stores().mapToLong(ScopeRecordStore::hashSum).sum();
+  long sumOfRecordHashes() {
+    return stores().mapToLong(ScopeRecordStore::sumOfRecordHashes).sum();
   }
 
   /** Returns the record count and digest of each farm, table and map. */
@@ -114,7 +114,7 @@ final class RecordsByScope {
     stores()
         .forEach(
             table -> {
-              String digest = TableDigest.toHex(table.hashSum());
+              String digest = TableDigest.toHex(table.sumOfRecordHashes());
               marked.put(table.scope(), new MarkedScopes.Marked(table.size(), digest));
             });
     return marked;

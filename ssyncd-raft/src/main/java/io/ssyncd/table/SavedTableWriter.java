@@ -51,10 +51,10 @@ public final class SavedTableWriter {
             table.index(),
             table.epoch(),
             savedAtMs,
-            countBuiltInRecords(table, Kind::isProxy),
-            countBuiltInRecords(table, kind -> !kind.isProxy()),
+            countPoundAndXtRecentRecords(table, Kind::isProxy),
+            countPoundAndXtRecentRecords(table, kind -> !kind.isProxy()),
             table.digest(),
-            countOtherKinds(table));
+            countRecordsOfOptionalKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
     writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
@@ -70,14 +70,14 @@ public final class SavedTableWriter {
    * Counts the Pound sessions, the xt_recent entries or both, depending on which of these two
    * record kinds {@code selected} accepts.
    */
-  private static long countBuiltInRecords(TableCopy table, Predicate<Kind> selected) {
+  private static long countPoundAndXtRecentRecords(TableCopy table, Predicate<Kind> selected) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && selected.test(kind))
         .mapToLong(table::count)
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countOtherKinds(TableCopy table) {
+  private static SortedMap<Kind, Long> countRecordsOfOptionalKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {

@@ -66,7 +66,7 @@ final class ScopeRecordStore {
     return records.size();
   }
 
-  long hashSum() {
+  long sumOfRecordHashes() {
     return hashSum;
   }
 

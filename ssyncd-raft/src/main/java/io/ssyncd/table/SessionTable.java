@@ -254,7 +254,7 @@ public final class SessionTable implements TableView, StateMachine {
           SortedMap<Scope, List<SessionRecord>> records = new TreeMap<>();
           s.scopes.records().forEach(each -> records.put(each.scope(), each));
           return new TableCopy(
-              s.appliedIndex, s.epoch, TableDigest.toHex(s.scopes.hashSum()), records);
+              s.appliedIndex, s.epoch, TableDigest.toHex(s.scopes.sumOfRecordHashes()), records);
         });
   }
 
@@ -377,7 +377,7 @@ public final class SessionTable implements TableView, StateMachine {
         withReadLock(
             s -> {
               ScopeRecordStore table = s.scopes.findStore(scope);
-              return table == null ? 0L : table.hashSum();
+              return table == null ? 0L : table.sumOfRecordHashes();
             }));
   }
 

@@ -157,7 +157,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
       to.write(each.bytes(), each.offset(), each.length());
       sum += TableDigest.hash(seed, each.bytes(), each.offset(), each.length());
     }
-    verifyHashSum(scope, sum);
+    verifyWrittenRecordsMatchDigest(scope, sum);
   }
 
   /**
@@ -165,15 +165,16 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * mismatch must not be stored, because no member could load it and the log entries that it
    * replaces would be deleted.
    */
-  private static void verifyHashSum(PackedRecordList scope, long sum) throws IOException {
-    if (sum != scope.hashSum()) {
+  private static void verifyWrittenRecordsMatchDigest(PackedRecordList scope, long sum)
+      throws IOException {
+    if (sum != scope.sumOfRecordHashes()) {
       throw new IOException(
           "the records of "
               + scope.scope()
               + " have the digest "
               + TableDigest.toHex(sum)
               + " instead of the expected "
-              + TableDigest.toHex(scope.hashSum())
+              + TableDigest.toHex(scope.sumOfRecordHashes())
               + "; the cause is memory corruption on this member or a bug in ssyncd");
     }
   }

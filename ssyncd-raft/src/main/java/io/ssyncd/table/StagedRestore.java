@@ -51,7 +51,7 @@ final class StagedRestore {
   boolean isComplete(Entry.RestoreStep.End end) {
     return parts == end.parts()
         && recordCount() == end.records()
-        && scopes.hashSum() == end.digest();
+        && scopes.sumOfRecordHashes() == end.digest();
   }
 
   /**
@@ -79,7 +79,7 @@ final class StagedRestore {
             .putLong(request.getLeastSignificantBits())
             .putLong(savedAtMs)
             .putInt(parts)
-            .putLong(scopes.hashSum())
+            .putLong(scopes.sumOfRecordHashes())
             .array();
     return TableDigest.hash(1, bytes, bytes.length);
   }

@@ -53,20 +53,20 @@ public final class TableDigest {
 
   /** Hashes {@code length} bytes, starting at {@code offset}. */
   static long hash(long seed, byte[] bytes, int offset, int length) {
-    long h = mix(seed + length * A);
+    long h = finalizeHash(seed + length * A);
     int at = offset;
     int end = offset + length;
     for (; at + 8 <= end; at += 8) {
-      h = absorbWord(h, (long) WORD.get(bytes, at));
+      h = mixWordIntoHash(h, (long) WORD.get(bytes, at));
     }
     if (at < end) {
       long rest = 0;
       for (int shift = 0; at < end; at++, shift += 8) {
         rest |= (bytes[at] & 0xFFL) << shift;
       }
-      h = absorbWord(h, rest);
+      h = mixWordIntoHash(h, rest);
     }
-    return mix(h);
+    return finalizeHash(h);
   }
 
   /**
@@ -77,12 +77,12 @@ public final class TableDigest {
     return HexFormat.of().toHexDigits(digest);
   }
 
-  private static long absorbWord(long h, long word) {
+  private static long mixWordIntoHash(long h, long word) {
     long next = Long.rotateLeft(h ^ (word * A), 29) * B;
     return next ^ (next >>> 32);
   }
 
-  private static long mix(long h) {
+  private static long finalizeHash(long h) {
     long x = (h ^ (h >>> 30)) * C;
     x = (x ^ (x >>> 27)) * D;
     return x ^ (x >>> 31);

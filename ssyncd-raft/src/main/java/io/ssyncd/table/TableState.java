@@ -202,7 +202,7 @@ final class TableState {
    */
   long digest() {
     StagedRestore staged = restoring;
-    long sum = scopes.hashSum() + requests.hashSum() + metadataDigest();
+    long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
     for (int form : forms) {
       StateMachine service = services.get(form);
       long state = service == null ? 0 : service.stateDigest();

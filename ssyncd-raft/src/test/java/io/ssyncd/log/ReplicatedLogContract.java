@@ -165,7 +165,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void barrierCompletesOnEmptyLog() throws Exception {
+  void readBarrierCompletesWhenLogIsEmpty() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       assertThat(cluster.followers().get(0).log().barrier().get(10, TimeUnit.SECONDS)).isZero();
     }

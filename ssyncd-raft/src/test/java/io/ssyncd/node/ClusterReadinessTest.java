@@ -137,7 +137,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyWithoutRuleThatLeaderOrAllOtherMembersHave() throws Exception {
+  void memberIsNotReadyIfItLacksFirewallRuleOfLeaderOrOfAllPeers() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).optionalParts = Map.of("a rule", false);
     cluster.endpoint("a", Feed.RECENT).optionalParts = Map.of("a rule", true);
@@ -170,7 +170,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void aStandbyWithALargeBacklogIsCatchingUpAndAHandoverWaitsForIt() throws Exception {
+  void handoverWaitsWhileStandbyHasManyUnwrittenSessions() throws Exception {
     start();
     CountDownLatch stalled = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = stalled;
@@ -189,7 +189,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void handoverIsNotRefusedWhileWriteToRecoveredProxyAwaitsRetry() throws Exception {
+  void standbyIsValidHandoverTargetAsSoonAsItsProxyRecovers() throws Exception {
     start();
     ScriptedEndpoint proxy = cluster.farmEndpoint("b");
     proxy.readiness = NO_RULES;
@@ -253,7 +253,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void writeOnPromotionAndStoppedFeedsCauseNoReadinessWarning() throws Exception {
+  void noReadinessWarningIfStandbySyncIsOffOrOperatorStoppedReplication() throws Exception {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     start();
     addSessions();
@@ -281,7 +281,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void unreachableStandbyProxyIsAProblemOnlyIfProxyWasRunningEarlier() throws Exception {
+  void unreachableStandbyProxyIsReportedOnlyIfItWasRunningEarlier() throws Exception {
     cluster.usesTrackFile = false;
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
     absent.unreachable = true;
@@ -315,7 +315,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void allowsHandoverToUnreadyMemberWithTrafficIfNoTrackFileIsUsed() throws Exception {
+  void unreadyMemberMayBecomeLeaderIfItServesClientsAndNoTrackFileIsUsed() throws Exception {
     cluster.usesTrackFile = false;
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
@@ -343,7 +343,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void plugInWithoutReadinessSupportIsReadyDespiteBacklog() throws Exception {
+  void memberCountsAsReadyIfItsPlugInDoesNotReportReadiness() throws Exception {
     start();
     cluster.farmEndpoint("b").readiness = null;
     cluster.farmEndpoint("b").gate = new CountDownLatch(1);

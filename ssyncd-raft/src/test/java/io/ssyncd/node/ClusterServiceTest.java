@@ -104,7 +104,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void serviceReplicatesToWitnessesAndPromotionWaitsForIt() throws Exception {
+  void plugInStateReachesWitnessAndNewLeaderWaitsUntilPlugInIsReady() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
@@ -132,7 +132,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void choosesLeastLaggingSuccessorAndServiceCanVetoHandover() throws Exception {
+  void leaderPicksLeastLaggingSuccessorAndPlugInCanVetoHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
@@ -157,7 +157,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void proposalFailsWhileAMemberLacksTheService() throws Exception {
+  void plugInProposalFailsWhileOneMemberLacksThePlugIn() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     cluster.services =

@@ -37,7 +37,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void farmCountsAsWrittenToRecentTablesUntilRecentReplicationStops() throws Exception {
+  void farmSessionsCountAsStoredInXtRecentUntilXtRecentReplicationStops() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     ScriptedEndpoint farm = cluster.farmEndpoint("b");
@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void sinkExcludedFromPromotionDoesNotCountAsWritingTheFarm() throws Exception {
+  void farmSessionsDoNotCountAsStoredInXtRecentIfPromotionSkipsXtRecent() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");
@@ -59,7 +59,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void recentTableFilledOnlyFromFarmSessionsCanBeWritten() throws Exception {
+  void operatorCanWriteXtRecentTableThatIsFilledOnlyFromPoundSessions() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));

@@ -110,7 +110,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void newLeaderDoesNotClaimVipWhileUnstartedMemberMayBeServing() throws Exception {
+  void leaderOfEmptyClusterDoesNotPreemptVipUntilAllMembersHaveStarted() throws Exception {
     cluster.start("b");
     cluster.start("w");
     cluster.log.elect("b");
@@ -165,7 +165,7 @@ class FirstLeaderTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   @Tag("long")
-  void hintsAtMissingVipSettingUntilFirstSessionIsIngested(boolean usesNotifyFifo)
+  void statusSuggestsConfiguringVipUntilFirstSessionIsReplicated(boolean usesNotifyFifo)
       throws Exception {
     cluster.vip = List.of();
     cluster.usesNotifyFifo = usesNotifyFifo;
@@ -185,7 +185,7 @@ class FirstLeaderTest {
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::isReadyForClears);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::canApplyClearCommandsToKernel);
 
     cluster.log.isolate("a");
     await()
@@ -224,7 +224,7 @@ class FirstLeaderTest {
 
   @Test
   @Tag("long")
-  void memberThatGetsVipFromServingLeaderDoesNotClaimLeadershipOfEmptyCluster() throws Exception {
+  void leaderOfEmptyClusterStaysLeaderWhenVipMovesToFollower() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
@@ -265,7 +265,7 @@ class FirstLeaderTest {
     cluster.stop("a");
     cluster.start("a");
     cluster.awaitSessionCount("a", 1);
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::isReadyForClears);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::canApplyClearCommandsToKernel);
     awaitTrack("a", "-254");
     assertThat(cluster.readTrackValue("b")).isEqualTo("100");
   }

@@ -124,7 +124,7 @@ class FollowerWritesTest {
   }
 
   @Test
-  void standbySyncUpdatesLastWriteTimeUsedForTrafficDetection() throws Exception {
+  void standbySyncUpdatesTimeOfLastWriteToPound() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);

@@ -89,7 +89,7 @@ class HostClockTest {
   }
 
   @Test
-  void clusterTimeIgnoresAStepOfOneOtherMember() {
+  void clusterTimeIsUnaffectedWhenOnlyOnePeerClockJumps() {
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR));
     assertThat(clock.errorMillis()).isZero();
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs));
@@ -97,7 +97,7 @@ class HostClockTest {
   }
 
   @Test
-  void clusterTimeCompensatesForInitiallyWrongLocalClockUntilClockIsFixed() {
+  void clusterTimeFollowsPeerClocksWhileLocalClockIsWrongSinceStartup() {
     clock.setPeerClocks(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
     assertThat(clock.errorMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
@@ -107,7 +107,7 @@ class HostClockTest {
   }
 
   @Test
-  void jitterOfTheEstimatesDoesNotChangeTheError() {
+  void localClockErrorIsStableDespiteJitterInPeerClockMeasurements() {
     long rightMs = wallOffsetMs;
     wallOffsetMs += HOUR + 500;
     clock.setPeerClocks(List.of(rightMs + 20, rightMs + 20));

@@ -81,8 +81,8 @@ class IngestTest {
     pound.putRecord(session("l", 1));
     cluster.awaitSessionCountOnAll(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
-    assertThat(cluster.node("a").ingestCounters().duplicates()).isEqualTo(1);
-    assertThat(cluster.node("a").ingestCounters().mutations()).isEqualTo(2);
+    assertThat(cluster.node("a").ingestCounters().duplicateBatchCount()).isEqualTo(1);
+    assertThat(cluster.node("a").ingestCounters().committedChangeCount()).isEqualTo(2);
   }
 
   @Test
@@ -91,7 +91,7 @@ class IngestTest {
     cluster.log.loseProposals("a", 3);
     pound.putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    assertThat(cluster.node("a").ingestCounters().retries()).isEqualTo(3);
+    assertThat(cluster.node("a").ingestCounters().batchRetryCount()).isEqualTo(3);
   }
 
   @Test

@@ -11,7 +11,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.members.FarmHealth;
-import io.ssyncd.node.members.FarmHealth.Problem;
+import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -62,8 +62,8 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.farmEndpoint("d").unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
-    awaitPublishedHealth("d", health -> health.problems().containsValue(Problem.AWAY));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedHealth("d", health -> health.problems().containsValue(FarmProblemType.AWAY));
     cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("c", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("c");
@@ -74,7 +74,7 @@ class MissingSessionEventsTest {
     start("a", "b", "w");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
     cluster.farmEndpoint("a").sendsNoEvents = true;
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     cluster.farmEndpoint("a").putRecord(session("k", 1));
@@ -106,8 +106,8 @@ class MissingSessionEventsTest {
     cluster.endpoint("b", F2).sendsNoEvents = true;
     cluster.endpoint("c", F2).unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
-    awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.AWAY));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedHealth("c", health -> health.problems().containsValue(FarmProblemType.AWAY));
     cluster.farmEndpoint("a").sendsNoEvents = true;
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).isEmpty();
@@ -116,7 +116,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void leadershipStaysWithVipHolderWithoutTrackFile() throws Exception {
+  void vipHolderWithoutSessionEventsStaysLeaderIfNoTrackFileIsUsed() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -154,7 +154,7 @@ class MissingSessionEventsTest {
     start("a", "b", "c");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
     cluster.node("a").transfer(null).get();
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
@@ -168,7 +168,7 @@ class MissingSessionEventsTest {
     start("a", "b");
     cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("a").transfer(null).get())
         .withCauseInstanceOf(LogUnavailableException.class)
@@ -184,7 +184,7 @@ class MissingSessionEventsTest {
     cluster.startAll();
     cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(Problem.AWAY));
+    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
     cluster.node("a").transfer(null).get();
     assertThat(cluster.log.leader()).isEqualTo("b");
   }
@@ -198,10 +198,10 @@ class MissingSessionEventsTest {
     start("a", "b", "c");
     cluster.farmEndpoint("c").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("c", health -> health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("c", health -> health.problems().containsValue(FarmProblemType.DEAF));
     await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
     cluster.farmEndpoint("c").sendsNoEvents = false;
-    awaitPublishedHealth("c", health -> !health.problems().containsValue(Problem.DEAF));
+    awaitPublishedHealth("c", health -> !health.problems().containsValue(FarmProblemType.DEAF));
     cluster.log.isolate("b");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));

@@ -106,7 +106,7 @@ class OperatorTest {
   }
 
   @Test
-  void refusedRecordsAndFailingSinksMakeAPartialWrite() throws Exception {
+  void manualWriteReportsPartialResultIfSomeRecordsCannotBeWritten() throws Exception {
     startLeaderWithTwoSessions();
     cluster.farmEndpoint("b").refusals = 1;
     assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.PARTIAL);
@@ -155,7 +155,7 @@ class OperatorTest {
    * records.
    */
   @Test
-  void partialLastKnownStateWriteDoesNotRaiseVrrpPriority() throws Exception {
+  void writingOnlySomeRecordsWithoutQuorumDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
@@ -192,7 +192,7 @@ class OperatorTest {
   }
 
   @Test
-  void lastKnownStateWriteIsPartialIfRestartLostAppliedEntries() throws Exception {
+  void writeWithoutQuorumReportsPartialResultIfRestartLostLogEntries() throws Exception {
     startLeaderWithTwoSessions();
     long held = cluster.node("b").table().appliedIndex();
     List.of("a", "c", "b").forEach(cluster::stop);
@@ -249,7 +249,7 @@ class OperatorTest {
   }
 
   @Test
-  void aStartedFeedIsOpenedOnAllMembersAndIngestedByTheLeader() throws Exception {
+  void startingFarmReplicationConnectsAllMembersButOnlyLeaderReplicates() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     for (String name : List.of("a", "b", "c")) {
@@ -410,7 +410,7 @@ class OperatorTest {
   void rejectsStopAndClearOfUnknownFarm() throws Exception {
     startLeaderWithTwoSessions();
     Feed typo = Feed.farm("f11");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::isReadyForClears);
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::canApplyClearCommandsToKernel);
 
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
@@ -430,7 +430,9 @@ class OperatorTest {
   private Map<Scope, Integer> clear(String node) throws Exception {
     await()
         .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.nodes.values().stream().allMatch(SyncNode::isReadyForClears));
+        .until(
+            () ->
+                cluster.nodes.values().stream().allMatch(SyncNode::canApplyClearCommandsToKernel));
     return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
   }
 }

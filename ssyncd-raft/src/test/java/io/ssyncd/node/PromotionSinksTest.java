@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void partlyPromotedLeaderReturnsToWritingStateOnQuorumLoss() throws Exception {
+  void leaderWithOneUnreachablePoundStopsReplicatingUntilQuorumReturns() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();

@@ -77,7 +77,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderOpensNewEpochAfterLateEpochEntryOfFormerLeader() throws Exception {
+  void leaderResumesReplicatingAfterFormerLeadersEpochStartCommitsLate() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -98,7 +98,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void lateEpochEntryFromOwnEarlierTermDoesNotStopLeader() throws Exception {
+  void reelectedLeaderReplicatesAlthoughItsOldEpochStartCommitsLate() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -114,7 +114,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void retriesLostOrUnansweredEpochEntry() throws Exception {
+  void newLeaderRetriesEpochStartEntryIfProposalOrResponseIsLost() throws Exception {
     cluster.startAll();
     cluster.log.loseProposals("a", 2);
     cluster.log.dropResponses("a", 2);
@@ -310,7 +310,9 @@ class PromotionTest extends PromotionFixture {
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
     cluster.farmEndpoint("a").putRecord(session("never committed", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").ingestCounters().mutations() == 2);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.node("a").ingestCounters().committedChangeCount() == 2);
     cluster.farmEndpoint("a").putRecord(session("own", 2));
     cluster.awaitSessionCountOnAll(3);
     cluster.awaitState("a", NodeState.INGESTING);
@@ -318,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void unexpectedBatchWithOwnMemberNameStartsNewEpoch() throws Exception {
+  void leaderStartsNewEpochIfBatchItDidNotProposeCommitsUnderItsName() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -331,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderOpensNewEpochAfterEpochEntryOfAnotherMember() throws Exception {
+  void leaderResumesReplicatingAfterAnotherMemberStartsAnEpoch() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -116,7 +116,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void aLeaderWithoutTheVipWritesMergedRecordsOfEveryKind() throws Exception {
+  void leaderWithoutVipWritesPoundAndKernelRecordsForwardedByVipHolder() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
     until(() -> kernel.standby != null);
@@ -193,7 +193,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void theClusterIsNotReadyWhileMergedSessionsAreUnwritten() throws Exception {
+  void clusterIsNotReadyUntilLeaderWritesForwardedSessionsToItsPound() throws Exception {
     startLedByA();
     CountDownLatch stalled = new CountDownLatch(1);
     cluster.farmEndpoint("a").gate = stalled;
@@ -213,7 +213,7 @@ class SessionMergeTest {
   @Test
   void forwardedSessionsDoNotUndoClearOrPurgeMadeDuringPartition() throws Exception {
     startLedByA();
-    until(cluster.node("a")::isReadyForClears);
+    until(cluster.node("a")::canApplyClearCommandsToKernel);
     cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
     cluster.awaitSessionCountOnAll(1);
     cluster.log.isolate("b");
@@ -263,7 +263,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void aFailedWriteOfMergedRecordsIsRetried() throws Exception {
+  void leaderRetriesFailedWriteOfSessionsForwardedByFollower() throws Exception {
     startLedByA();
     cluster.farmEndpoint("a").failures.set(3);
     cluster.farmEndpoint("b").putRecord(session("k", 5));
@@ -294,7 +294,7 @@ class SessionMergeTest {
   }
 
   @Test
-  void aSourceWithoutStandbyModeRunsOnTheLeaderOnly() throws Exception {
+  void followerDoesNotRunSessionSourceThatSupportsOnlyLeaderMode() throws Exception {
     cluster.hosts.get("b").prepare(F1).supportsStandby = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("b");

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogMember;
-import io.ssyncd.node.members.FarmHealth.Problem;
+import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -43,10 +43,12 @@ class UnpreparedPoundTest {
    */
   private void makeUnprepared(String member) {
     cluster.farmEndpoint(member).unprepared = UNPREPARED_WARNING;
-    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem(member) == Problem.UNPREPARED);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> reportedProblem(member) == FarmProblemType.UNPREPARED);
   }
 
-  private Problem reportedProblem(String member) {
+  private FarmProblemType reportedProblem(String member) {
     return cluster.logs.get("a").members().stream()
         .filter(known -> known.name().equals(member))
         .map(known -> MemberStatusCodec.decode(known.notice()).health().problems().get("f1"))
@@ -176,7 +178,7 @@ class UnpreparedPoundTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCount("b", 1);
     cluster.farmEndpoint("d").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem("d") == Problem.DEAF);
+    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem("d") == FarmProblemType.DEAF);
     makeUnprepared("b");
     assertThat(sortedWorstSuccessorFirst("b", "c", "d")).containsExactly("d", "b", "c");
 

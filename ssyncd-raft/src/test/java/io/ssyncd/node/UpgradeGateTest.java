@@ -69,7 +69,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void gateWaitsForMembersAndWitnessesThatHaveNotReported() throws Exception {
+  void newKeyFormatIsNotUsedUntilAllMembersAndWitnessesReportSupport() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c", "w");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
@@ -90,7 +90,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void downgradedMemberClosesTheGateInTheNextTerm() throws Exception {
+  void nextLeaderStopsUsingNewKeyFormatAfterMemberIsDowngraded() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
@@ -111,7 +111,7 @@ class UpgradeGateTest {
   }
 
   @Test
-  void gateIsOpenIfTheReplicatedStateAlreadyContainsALabel() throws Exception {
+  void newKeyFormatIsAllowedIfReplicatedStateAlreadyUsesIt() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     start("a", "b");
     cluster.electAndAwaitIngest("a");
@@ -127,7 +127,7 @@ class UpgradeGateTest {
     assertThat(gate.membersBlockingUpgrade(true, later))
         .as("nobody has records of another kind")
         .isEmpty();
-    assertThat(gate.isOpen(Kind.CUSTOM)).isFalse();
+    assertThat(gate.mayPropose(Kind.CUSTOM)).isFalse();
     long now = System.nanoTime();
     assertThat(gate.membersBlockingUpgrade(true, now))
         .as("now somebody has, who waits")

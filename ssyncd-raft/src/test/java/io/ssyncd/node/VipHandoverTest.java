@@ -112,7 +112,7 @@ class VipHandoverTest {
   }
 
   @Test
-  void aLeaderWithAStuckNodeThreadGivesUpLeadershipAndTheVip() {
+  void leaderGivesUpLeadershipAndVipWhenItsEventLoopHangs() {
     CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("a").nodeThreadGate = gate;
     try {

@@ -49,7 +49,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void recordUnusedSinceLastPurgeIsStillStaleAfterSnapshotIsLoaded() throws IOException {
+  void sessionLastUsedBeforePurgeCountsAsStaleAfterSnapshotIsLoaded() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
@@ -60,7 +60,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void replicatedRecordIsNeverStale() {
+  void sessionStillInReplicatedStateIsNotStaleAfterPurge() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
@@ -69,7 +69,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void theLatestWatermarkOfTheScopeOrItsKindApplies() {
+  void farmUsesLaterOfItsOwnClearTimeAndClearTimeOfAllFarms() {
     watermark(Kind.HTTP, SHOP, AT_MS + 2);
     watermark(Kind.HTTP, SHOP, AT_MS);
     watermark(Kind.HTTP, null, AT_MS + 1);
@@ -80,7 +80,7 @@ class DropWatermarkTest {
   }
 
   @Test
-  void watermarkExpiresWhenItsRequestIdIsEvicted() throws IOException {
+  void clearTimeIsForgottenWhenItsRequestLeavesDeduplicationHistory() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {

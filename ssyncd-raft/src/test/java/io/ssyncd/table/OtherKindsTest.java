@@ -84,7 +84,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void recordsAreKeptAsBytesAndSurviveASnapshot() throws Exception {
+  void customRecordsSurviveSnapshotRoundTrip() throws Exception {
     open();
     OpaqueRecord record = new OpaqueRecord(KEY, 5, Bytes.utf8("backend"));
     byte[] entry = EntryCodec.encode(batch(1, new Mutation.Put(record)));
@@ -136,7 +136,7 @@ class OtherKindsTest {
    * it to stay consistent.
    */
   @Test
-  void entryWithAKindMissingFromItsHeaderIsMalformed() {
+  void rejectsLogEntryWhoseHeaderOmitsItsCustomRecordKind() {
     byte[] clear =
         EntryCodec.encode(
             new Entry.Command(new UUID(1, 2), new Entry.Operation.Clear(Kind.CUSTOM, null)));
@@ -150,7 +150,7 @@ class OtherKindsTest {
   }
 
   @Test
-  void commandsListTheirRecordKindInTheHeader() throws Exception {
+  void encodedCommandDeclaresCustomRecordKindInLogEntryHeader() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     for (Entry.Operation operation :
         List.of(

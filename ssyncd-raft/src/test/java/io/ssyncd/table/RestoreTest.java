@@ -66,7 +66,7 @@ class RestoreTest {
   }
 
   @Test
-  void restoreReplacesTheStateAtomicallyAtTheEndStep() {
+  void backupRestoreReplacesRecordsOnlyWhenItsFinalEntryIsApplied() {
     putSessions(session("old", 5));
     HttpSession one = session("one", 10);
     HttpSession two = session("two", 20);
@@ -81,7 +81,7 @@ class RestoreTest {
   }
 
   @Test
-  void restoreKeepsOnlyRecordsUsedAfterTheSave() {
+  void backupRestoreKeepsLiveRecordsOnlyIfUsedAfterBackupWasTaken() {
     putSessions(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
     fixture.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);
@@ -133,7 +133,7 @@ class RestoreTest {
   }
 
   @Test
-  void mismatchedEndStepLeavesTheStateUnchanged() {
+  void backupRestoreChangesNothingIfFinalCountsOrChecksumDoNotMatch() {
     putSessions(session("old", 5));
     HttpSession one = session("one", 10);
     applyStep(new RestoreStep.Begin(SAVED));
@@ -147,7 +147,7 @@ class RestoreTest {
   }
 
   @Test
-  void newRestoreReplacesAPendingOneAndAbandonDiscardsIt() {
+  void unfinishedRestoreIsDiscardedWhenAbandonedOrWhenNewRestoreBegins() {
     applyStep(new RestoreStep.Begin(SAVED));
     applyStep(part(1, session("one", 1)));
     UUID other = new UUID(8, 8);

@@ -64,7 +64,7 @@ class SavedTableTest {
   }
 
   @Test
-  void anEmptyTableIsSavedToo() throws Exception {
+  void backupOfEmptyStateIsReadBackAsEmpty() throws Exception {
     assertThat(read(saveRandomRecords(0))).isEmpty();
   }
 

@@ -64,11 +64,12 @@ class ScopeBucketsTest {
   }
 
   @Test
-  void theSumOfTheBucketsIsTheScopesDigest() {
+  void digestOfSingleBucketEqualsDigestOfWholeFarm() {
     ScopeRecordStore table =
         new ScopeRecordStore(F1, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     sessions(300).forEach(table::put);
-    assertThat(ScopeBuckets.of(F1, table.records(), 1).digest(0)).isEqualTo(table.hashSum());
+    assertThat(ScopeBuckets.of(F1, table.records(), 1).digest(0))
+        .isEqualTo(table.sumOfRecordHashes());
   }
 
   @Test

@@ -130,7 +130,7 @@ class SessionTableTest {
   }
 
   @Test
-  void lateOpenEntryStartsANewEpochAndMakesOtherBatchesStale() {
+  void rejectsBatchesOfPreviousMemberAfterAnotherMemberStartsEpoch() {
     openEpoch("lb2");
     openEpoch("lb1");
     assertThat(apply(batch("lb2", 11, 1, "a"))).isEqualTo(Outcome.STALE_EPOCH);
@@ -138,7 +138,7 @@ class SessionTableTest {
   }
 
   @Test
-  void duplicateOpenEntryDoesNotStartNewEpoch() {
+  void retriedEpochStartEntryDoesNotStartAnotherEpoch() {
     Entry.Open first = openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     assertThat(apply(first)).isEqualTo(Outcome.DUPLICATE);
@@ -151,7 +151,7 @@ class SessionTableTest {
   }
 
   @Test
-  void aCommandTakesEffectOnce() {
+  void commandCommittedTwiceIsAppliedOnce() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     Entry.Command clear = command(new Entry.Operation.Clear(Kind.HTTP, null));
@@ -164,7 +164,7 @@ class SessionTableTest {
   }
 
   @Test
-  void theOldestRequestIsForgottenFirst() {
+  void fullDeduplicationHistoryEvictsOldestRequestId() {
     Entry.Command first = command(new Entry.Operation.StartFeed(Feed.RECENT));
     Entry.Command second = command(new Entry.Operation.StartFeed(Feed.RECENT));
     apply(first);
@@ -210,7 +210,7 @@ class SessionTableTest {
   }
 
   @Test
-  void purgeAppliesRegardlessOfTheEpoch() {
+  void purgeDeletesSessionEvenAfterLeaderChange() {
     openEpoch("lb1");
     apply(batch("lb1", 11, 1, "a"));
     String key = table.records(Scope.farm("f1")).get(0).key().toString();
@@ -250,7 +250,7 @@ class SessionTableTest {
   }
 
   @Test
-  void anEntryOfANewerReleaseIsNotSkipped() {
+  void throwsOnLogEntryWithNewerFormatVersion() {
     openEpoch("lb1");
     assertThatThrownBy(() -> table.apply(12, new byte[] {3, 1}))
         .isInstanceOf(UnsupportedEntryException.class);
@@ -295,7 +295,7 @@ class SessionTableTest {
   }
 
   @Test
-  void rejectsWaitersBeyondTheLimit() {
+  void awaitAppliedFailsWhenTooManyCallersAreWaiting() {
     CompletableFuture<Long> first = table.awaitApplied(100);
     for (int i = 1; i < AppliedIndexWaiters.MAX_WAITERS; i++) {
       assertThat(table.awaitApplied(100)).isNotDone();

@@ -95,7 +95,7 @@ class SnapshotTest {
   }
 
   @Test
-  void requestsAreForgottenInTheSameOrderAfterASnapshot() throws Exception {
+  void memberRestoredFromSnapshotEvictsRequestIdsInSameOrderAsOriginal() throws Exception {
     for (int i = 0; i < AppliedRequests.MAX_REQUESTS; i++) {
       fixture.apply(
           new Entry.Command(generator.uuid(), new Entry.Operation.StartFeed(Feed.RECENT)));
@@ -210,7 +210,7 @@ class SnapshotTest {
   }
 
   @Test
-  void rejectsACountAboveItsLimit() {
+  void rejectsSnapshotWithTooManyRequestIds() {
     byte[] snapshot = new SessionTableFixture().snapshot();
     int requests = 8 + 2 + 3 * 8 + 1 + 4 + 4;
     ByteBuffer.wrap(snapshot).putInt(requests, AppliedRequests.MAX_REQUESTS + 1);

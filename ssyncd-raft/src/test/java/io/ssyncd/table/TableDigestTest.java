@@ -47,7 +47,7 @@ class TableDigestTest {
   }
 
   @Test
-  void valuesInDifferentFieldsGiveDifferentHashes() {
+  void recordsWithSwappedOrChangedFieldsHaveDifferentHashes() {
     List<SessionRecord> alike = new ArrayList<>();
     alike.add(http("f1", 1, 2, "k", 3, 4));
     alike.add(http("f1", 2, 1, "k", 3, 4));
@@ -188,7 +188,7 @@ class TableDigestTest {
    * entry format version.
    */
   @Test
-  void digestMatchesTheReleasedValues() {
+  void digestsMatchThoseComputedByEarlierReleases() {
     SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
     fixture.apply(new Mutation.Put(http("f1", 1, 300, "abc", 2, 1_795_230_816_000L)));
     fixture.apply(new Mutation.Put(recent("T1", 64, 1_795_230_816_000L)));

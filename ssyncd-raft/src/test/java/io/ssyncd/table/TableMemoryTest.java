@@ -33,7 +33,7 @@ class TableMemoryTest {
 
   @ParameterizedTest
   @ValueSource(ints = {100_000, 1_000_000})
-  void refreshedSessionsStayWithinTheMemoryLimit(int records) throws IOException {
+  void heapUsagePerPoundSessionStaysWithinLimitAfterUpdates(int records) throws IOException {
     IntFunction<Mutation> put =
         i ->
             new Mutation.Put(
@@ -47,7 +47,7 @@ class TableMemoryTest {
 
   @ParameterizedTest
   @ValueSource(ints = {100_000, 1_000_000})
-  void recentEntriesStayWithinTheMemoryLimit(int records) throws IOException {
+  void heapUsagePerXtRecentEntryStaysWithinLimit(int records) throws IOException {
     IntFunction<Mutation> put =
         i ->
             new Mutation.Put(

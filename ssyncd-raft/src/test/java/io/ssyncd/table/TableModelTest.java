@@ -30,7 +30,7 @@ class TableModelTest {
   private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 
   @Test
-  void tableBehavesLikeAHashMap() throws Exception {
+  void replicatedStateMatchesHashMapModelAfterRandomMutations() throws Exception {
     for (int step = 0; step < 2_000; step++) {
       List<Mutation> mutations = new ArrayList<>();
       for (int i = generator.nextInt(20); i > 0; i--) {
@@ -91,7 +91,7 @@ class TableModelTest {
     ScopeRecordStore fresh =
         new ScopeRecordStore(scope, ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES));
     records.forEach(fresh::put);
-    return TableDigest.toHex(fresh.hashSum());
+    return TableDigest.toHex(fresh.sumOfRecordHashes());
   }
 
   private void roundTripThroughSnapshot() throws Exception {

@@ -24,10 +24,10 @@ public final class ScopeWarnings {
   private static final Logger log = LoggerFactory.getLogger(ScopeWarnings.class);
 
   private final Kind kind;
-  private final SortedMap<Subject, Warning> warnings = new ConcurrentSkipListMap<>();
+  private final SortedMap<WarningKey, Warning> warnings = new ConcurrentSkipListMap<>();
 
   /** The warnings that the current write has raised so far. */
-  private final SortedMap<Subject, Warning> found = new TreeMap<>();
+  private final SortedMap<WarningKey, Warning> found = new TreeMap<>();
 
   /** Creates an empty set of warnings for one record kind. */
   public ScopeWarnings(Kind kind) {
@@ -35,9 +35,9 @@ public final class ScopeWarnings {
   }
 
   /** Identifies a warning by its code and table. An empty table name means all tables. */
-  private record Subject(String code, String table) implements Comparable<Subject> {
+  private record WarningKey(String code, String table) implements Comparable<WarningKey> {
     @Override
-    public int compareTo(Subject other) {
+    public int compareTo(WarningKey other) {
       int tables = table.compareTo(other.table);
       return tables != 0 ? tables : code.compareTo(other.code);
     }
@@ -54,7 +54,7 @@ public final class ScopeWarnings {
    * @param table the affected table or map, or empty if all are affected
    */
   public void warn(String code, String table, String text) {
-    Subject about = new Subject(code, table);
+    WarningKey about = new WarningKey(code, table);
     Warning warning = new Warning(code, text);
     if (!warning.equals(warnings.get(about))) {
       log.warn(text);
@@ -70,10 +70,10 @@ public final class ScopeWarnings {
     warnings.putAll(found);
     warnings
         .keySet()
-        .removeIf(old -> doesWriteCoverTableOfWarning(order, old) && !found.containsKey(old));
+        .removeIf(old -> isWarningAboutWrittenTable(order, old) && !found.containsKey(old));
   }
 
-  private boolean doesWriteCoverTableOfWarning(WriteOrder order, Subject subject) {
+  private boolean isWarningAboutWrittenTable(WriteOrder order, WarningKey subject) {
     return subject.table().isEmpty() || order.wants(new Scope(kind, subject.table()));
   }
 

@@ -66,7 +66,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
   }
 
   /** Returns the acknowledged keys that are missing from the member's replicated state, sorted. */
-  public Set<String> missingIn(DaemonMember member, String farm) {
+  public Set<String> findKeysMissingOnMember(DaemonMember member, String farm) {
     Set<String> missing = new TreeSet<>(firstSeen.keySet());
     try {
       ControlCall.Reply table =

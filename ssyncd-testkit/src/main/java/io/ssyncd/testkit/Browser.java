@@ -73,13 +73,16 @@ public final class Browser implements AutoCloseable {
     process = new ProcessBuilder(command).start();
     responses = new BufferedInputStream(process.getInputStream());
     String page =
-        call("Target.createTarget", jsonObject("url", "about:blank")).path("targetId").asText();
+        callDevToolsMethod("Target.createTarget", jsonObject("url", "about:blank"))
+            .path("targetId")
+            .asText();
     session =
-        call("Target.attachToTarget", jsonObject("targetId", page).put("flatten", true))
+        callDevToolsMethod(
+                "Target.attachToTarget", jsonObject("targetId", page).put("flatten", true))
             .path("sessionId")
             .asText();
     for (String part : List.of("Page", "Runtime", "Log")) {
-      JsonNode unused = call(part + ".enable", JSON.createObjectNode());
+      JsonNode unused = callDevToolsMethod(part + ".enable", JSON.createObjectNode());
     }
   }
 
@@ -101,7 +104,7 @@ public final class Browser implements AutoCloseable {
   /** Sets the viewport size in pixels and the preferred colour scheme. */
   public void setViewport(int width, int height, boolean dark) {
     JsonNode unused =
-        call(
+        callDevToolsMethod(
             "Emulation.setDeviceMetricsOverride",
             jsonObject("width", width)
                 .put("height", height)
@@ -113,12 +116,12 @@ public final class Browser implements AutoCloseable {
         .addObject()
         .put("name", "prefers-color-scheme")
         .put("value", dark ? "dark" : "light");
-    unused = call("Emulation.setEmulatedMedia", media);
+    unused = callDevToolsMethod("Emulation.setEmulatedMedia", media);
   }
 
   /** Navigates to the page and waits until the JavaScript condition is true. */
   public void open(URI page, String condition) {
-    JsonNode unused = call("Page.navigate", jsonObject("url", page.toString()));
+    JsonNode unused = callDevToolsMethod("Page.navigate", jsonObject("url", page.toString()));
     await(condition);
   }
 
@@ -132,7 +135,8 @@ public final class Browser implements AutoCloseable {
 
   /** Evaluates a JavaScript expression on the current page and returns its value. */
   public JsonNode evaluate(String expression) {
-    return call("Runtime.evaluate", jsonObject("expression", expression).put("returnByValue", true))
+    return callDevToolsMethod(
+            "Runtime.evaluate", jsonObject("expression", expression).put("returnByValue", true))
         .path("result")
         .path("value");
   }
@@ -155,7 +159,7 @@ public final class Browser implements AutoCloseable {
   public void pressKey(String key, int code) {
     for (String what : List.of("rawKeyDown", "keyUp")) {
       JsonNode unused =
-          call(
+          callDevToolsMethod(
               "Input.dispatchKeyEvent",
               jsonObject("type", what)
                   .put("key", key)
@@ -179,7 +183,7 @@ public final class Browser implements AutoCloseable {
         .put("width", evaluate("innerWidth").asInt())
         .put("height", height)
         .put("scale", 1);
-    String picture = call("Page.captureScreenshot", parameters).path("data").asText();
+    String picture = callDevToolsMethod("Page.captureScreenshot", parameters).path("data").asText();
     try {
       Files.write(to, Base64.getDecoder().decode(picture));
     } catch (IOException e) {
@@ -191,7 +195,7 @@ public final class Browser implements AutoCloseable {
     return JSON.createObjectNode().putPOJO(name, value);
   }
 
-  private JsonNode call(String method, ObjectNode arguments) {
+  private JsonNode callDevToolsMethod(String method, ObjectNode arguments) {
     calls++;
     ObjectNode call = JSON.createObjectNode().put("id", calls).put("method", method);
     call.set("params", arguments);

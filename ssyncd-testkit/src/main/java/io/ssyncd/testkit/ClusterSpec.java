@@ -62,7 +62,7 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec configuredMembersOf(String member, String... members) {
+  public ClusterSpec setMemberListInConfigOf(String member, String... members) {
     configuredMembers.put(member, List.of(members));
     return this;
   }
@@ -96,7 +96,7 @@ public final class ClusterSpec {
   }
 
   /** Enables replication of xt_recent tables, polled every 50 ms. */
-  public ClusterSpec enableRecent() {
+  public ClusterSpec enableXtRecentReplication() {
     return addConfigLine("recent.enabled = true").addConfigLine("recent.interval = 50 ms");
   }
 
@@ -158,13 +158,13 @@ public final class ClusterSpec {
   }
 
   /** Sets an environment variable, such as {@code SSYNCD_JAVA_OPTS}, for all daemons. */
-  public ClusterSpec environment(String name, String value) {
+  public ClusterSpec setEnvironmentVariable(String name, String value) {
     environment.put(name, value);
     return this;
   }
 
   /** Sets an environment variable for one member's daemon. */
-  public ClusterSpec memberEnvironment(String member, String name, String value) {
+  public ClusterSpec setMemberEnvironmentVariable(String member, String name, String value) {
     environmentOf.computeIfAbsent(member, unused -> new HashMap<>()).put(name, value);
     return this;
   }

@@ -104,11 +104,11 @@ public final class DaemonCluster implements AutoCloseable {
    * clusters are included, because a failing test may already have closed its cluster.
    */
   public static String describeAll() {
-    ALL_CLUSTERS.removeIf(cluster -> !cluster.filesExist());
+    ALL_CLUSTERS.removeIf(cluster -> !cluster.allMemberDirectoriesExist());
     return ALL_CLUSTERS.stream().map(DaemonCluster::describe).collect(Collectors.joining());
   }
 
-  private boolean filesExist() {
+  private boolean allMemberDirectoriesExist() {
     return members.stream().allMatch(member -> Files.exists(member.directory()));
   }
 
@@ -127,7 +127,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   /** Returns the members whose daemons are running and not suspended. */
   public List<DaemonMember> running() {
-    return members.stream().filter(DaemonMember::isActive).toList();
+    return members.stream().filter(DaemonMember::isAliveAndNotSuspended).toList();
   }
 
   /** Starts the Pound of each configured farm on every member, unless it is already running. */

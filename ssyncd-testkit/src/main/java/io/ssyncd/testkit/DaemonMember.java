@@ -169,7 +169,7 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Returns whether the daemon is running and not suspended. */
-  public boolean isActive() {
+  public boolean isAliveAndNotSuspended() {
     return isAlive() && !suspended;
   }
 
@@ -202,7 +202,7 @@ public final class DaemonMember implements AutoCloseable {
    */
   public Optional<JsonNode> status() {
     try {
-      return isActive()
+      return isAliveAndNotSuspended()
           ? Optional.of(sendRequest(ControlCall.request("status")).result())
           : Optional.empty();
     } catch (IOException absent) {
@@ -240,7 +240,7 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Replaces text in the member's configuration file. The daemon is not reloaded or restarted. */
-  public void reconfigure(String before, String after) {
+  public void replaceInConfigFile(String before, String after) {
     try {
       String text = Files.readString(config());
       if (!text.contains(before)) {
@@ -253,8 +253,8 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Returns the log output of the member's daemon across all restarts. */
-  public String output() {
-    return daemon().output();
+  public String readDaemonLog() {
+    return daemon().readLog();
   }
 
   /** Returns the member's status and the end of its log, for failure messages. */

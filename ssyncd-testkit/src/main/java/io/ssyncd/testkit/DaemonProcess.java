@@ -143,8 +143,8 @@ public final class DaemonProcess implements AutoCloseable {
   /**
    * Returns the entire log file, including the output of earlier daemons that used the same file.
    */
-  public String output() {
-    return read(log);
+  public String readLog() {
+    return readLogFile(log);
   }
 
   /** Returns the last lines of the daemon's log, preceded by the file name. */
@@ -153,12 +153,12 @@ public final class DaemonProcess implements AutoCloseable {
   }
 
   static String tail(Path log, int lines) {
-    List<String> all = read(log).lines().toList();
+    List<String> all = readLogFile(log).lines().toList();
     List<String> last = all.subList(Math.max(0, all.size() - lines), all.size());
     return "\n--- " + log + "\n" + String.join("\n", last) + "\n";
   }
 
-  private static String read(Path log) {
+  private static String readLogFile(Path log) {
     try {
       return Files.exists(log)
           ? new String(Files.readAllBytes(log), StandardCharsets.ISO_8859_1)

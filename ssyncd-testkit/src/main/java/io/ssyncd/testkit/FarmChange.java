@@ -77,7 +77,7 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
    * @param path the service's URL path
    * @param backend the backend's {@linkplain #backendName address and port}
    */
-  public boolean keepsBackend(String path, String backend) {
+  public boolean backendExistsAfterChange(String path, String backend) {
     return after.listeners().stream()
         .flatMap(listener -> listener.services().stream())
         .filter(now -> now.path().equals(path))

@@ -62,7 +62,7 @@ public final class KeepalivedExample {
       Path directory = spec.directory.resolve(name);
       spec.addMemberConfigLine(
           name, "promotion.notify-fifo = \"" + notifyFifoPath(directory) + "\"");
-      spec.memberEnvironment(
+      spec.setMemberEnvironmentVariable(
           name, "JAVA_HOME", createJavaHomeLink(Path.of(directory + "-java")).toString());
     }
   }

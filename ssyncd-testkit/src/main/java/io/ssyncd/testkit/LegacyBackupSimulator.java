@@ -14,7 +14,7 @@ import java.util.TreeMap;
 /**
  * Simulates the backup of a legacy C++ ssyncd pair. The simulator sends a hello frame captured from
  * the C++ ssyncd, and stores the master's updates as the C++ ssyncd does, without its bugs. It
- * reads until {@link #stall} is called. Thread-safe.
+ * reads until {@link #stopReading} is called. Thread-safe.
  */
 public final class LegacyBackupSimulator implements AutoCloseable {
   private final Socket socket = new Socket();
@@ -29,7 +29,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
     try {
       socket.setReceiveBufferSize(16 * 1024);
       socket.connect(new InetSocketAddress(host, port), 10_000);
-      socket.getOutputStream().write(ProtocolCaptures.bytes("50"));
+      socket.getOutputStream().write(ProtocolCaptures.readCapture("50"));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -39,7 +39,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
   }
 
   /** Stops reading from the master but keeps the connection open. */
-  public void stall() {
+  public void stopReading() {
     stalled = true;
   }
 
@@ -65,7 +65,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
   }
 
   /** Returns the number of CLEAR frames received, each of which deletes a farm's sessions. */
-  public synchronized int clearCount() {
+  public synchronized int receivedClearFrameCount() {
     return clears;
   }
 

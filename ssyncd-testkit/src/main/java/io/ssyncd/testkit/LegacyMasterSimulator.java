@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * ids in a CLEAR frame. Thread-safe.
  */
 public final class LegacyMasterSimulator implements AutoCloseable {
-  private static final byte[] HELLO = ProtocolCaptures.bytes("50");
+  private static final byte[] HELLO = ProtocolCaptures.readCapture("50");
   private static final int CHUNK_BYTES = 1400;
 
   private final InetAddress address;
@@ -60,7 +60,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /** Returns the total number of hello frames (full dump requests) received from backups. */
-  public synchronized int helloCount() {
+  public synchronized int receivedHelloFrameCount() {
     return hellos;
   }
 
@@ -71,7 +71,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /** Sends the given number of leading bytes of every dump one byte at a time. */
-  public synchronized LegacyMasterSimulator sendFirstBytesSingly(int bytes) {
+  public synchronized LegacyMasterSimulator sendStartOfDumpByteByByte(int bytes) {
     singleBytes = bytes;
     return this;
   }
@@ -123,7 +123,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    * Deletes all of a farm's sessions and sends a CLEAR frame, as the C++ ssyncd does when its Pound
    * connects or disconnects.
    */
-  public synchronized LegacyMasterSimulator clear(String farm) {
+  public synchronized LegacyMasterSimulator clearFarmSessions(String farm) {
     sessions.keySet().removeIf(mapKey -> mapKey.startsWith(farm + "\0"));
     broadcast(clearFrame(farm));
     return this;
@@ -240,7 +240,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
    * Builds a CLEAR frame for the farm. Its ids are the garbage values captured from the C++ ssyncd.
    */
   private static byte[] clearFrame(String farm) {
-    byte[] captured = Arrays.copyOf(ProtocolCaptures.bytes("51"), 22);
+    byte[] captured = Arrays.copyOf(ProtocolCaptures.readCapture("51"), 22);
     FrameBuilder frame = new FrameBuilder(6).appendByte(0).appendLengthPrefixed(farm);
     frame.appendBytes(Arrays.copyOfRange(captured, 9, 22));
     return frame.build();

@@ -70,9 +70,9 @@ public final class MemberPound implements AutoCloseable {
    * Runs a {@link io.ssyncd.pound.standin.ControlProtocol} command and returns the response text
    * after {@code ok}.
    */
-  public String command(String line) {
+  public String runSimulatorCommand(String line) {
     try {
-      return process().command(line);
+      return process().runCommand(line);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -83,17 +83,17 @@ public final class MemberPound implements AutoCloseable {
    * over the services.
    */
   public void generateTraffic(String prefix, int count) {
-    command("traffic " + count + " " + prefix);
+    runSimulatorCommand("traffic " + count + " " + prefix);
   }
 
   /** Returns whether a failed send has stopped Pound's session events until its next restart. */
   public boolean hasStoppedSendingEvents() {
-    return command("stats").contains("deaf=true");
+    return runSimulatorCommand("stats").contains("deaf=true");
   }
 
   /** Returns the number of sessions in Pound, including ssyncd's canary (probe) sessions. */
   public int sessionCount() {
-    return Integer.parseInt(command("count"));
+    return Integer.parseInt(runSimulatorCommand("count"));
   }
 
   /** Returns Pound's sessions as sorted dump lines, excluding ssyncd's canary (probe) sessions. */

@@ -34,7 +34,7 @@ final class MovableClock {
 
   /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
   static Optional<String> unavailableReason() {
-    return Library.BUILT.problem();
+    return PreloadLibrary.BUILT.problem();
   }
 
   /**
@@ -50,7 +50,7 @@ final class MovableClock {
 
   /** Returns the environment variables that make a process use this clock. */
   Map<String, String> environment() {
-    Library built = Library.BUILT;
+    PreloadLibrary built = PreloadLibrary.BUILT;
     built
         .problem()
         .ifPresent(
@@ -78,10 +78,10 @@ final class MovableClock {
   }
 
   /** The compiled preload library, or the error that prevented its compilation. */
-  private record Library(Path file, Optional<String> problem) {
-    static final Library BUILT = build();
+  private record PreloadLibrary(Path file, Optional<String> problem) {
+    static final PreloadLibrary BUILT = build();
 
-    private static Library build() {
+    private static PreloadLibrary build() {
       try {
         Path directory = Files.createTempDirectory("ssyncd-clock");
         directory.toFile().deleteOnExit();
@@ -98,7 +98,7 @@ final class MovableClock {
         ExternalCommand.Result compiled =
             ExternalCommand.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
-        return new Library(
+        return new PreloadLibrary(
             library, compiled.exit() == 0 ? Optional.empty() : Optional.of(compiled.err().strip()));
       } catch (IOException e) {
         throw new UncheckedIOException(e);

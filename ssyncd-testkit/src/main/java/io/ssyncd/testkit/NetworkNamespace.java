@@ -41,7 +41,7 @@ public final class NetworkNamespace implements AutoCloseable {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace created = new NetworkNamespace(name, holder);
-      created.awaitKeepAliveProcess();
+      created.awaitNamespaceHolderProcess();
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -179,7 +179,7 @@ public final class NetworkNamespace implements AutoCloseable {
     FutureTask<T> task =
         new FutureTask<>(
             () -> {
-              enter();
+              moveCurrentThreadIntoNamespace();
               return what.call();
             });
     new Thread(task, "in-" + name).start();
@@ -191,7 +191,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Moves the calling thread into the namespace permanently, using {@code setns(2)}. */
-  private void enter() throws IOException {
+  private void moveCurrentThreadIntoNamespace() throws IOException {
     int fd = LibC.CALLS.open("/run/netns/" + name, 0);
     if (fd < 0 || LibC.CALLS.setns(fd, LibC.NETWORK) != 0) {
       throw new IOException("cannot be entered");
@@ -230,12 +230,12 @@ public final class NetworkNamespace implements AutoCloseable {
    * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
    * it open.
    */
-  private void awaitKeepAliveProcess() throws IOException {
+  private void awaitNamespaceHolderProcess() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
         .ignoreExceptions()
-        .until(() -> !holder.isAlive() || hasKeepAliveProcessEnteredNamespace(ours));
+        .until(() -> !holder.isAlive() || hasHolderProcessEnteredNamespace(ours));
     if (!holder.isAlive()) {
       byte[] output = holder.getInputStream().readAllBytes();
       throw new IOException(
@@ -243,7 +243,7 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean hasKeepAliveProcessEnteredNamespace(Path ours) throws IOException {
+  private boolean hasHolderProcessEnteredNamespace(Path ours) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ours)
         && Files.readString(process.resolve("comm")).startsWith("cat");

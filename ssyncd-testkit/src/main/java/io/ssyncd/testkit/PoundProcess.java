@@ -58,13 +58,13 @@ public interface PoundProcess extends AutoCloseable {
   void restartWithCurrentConfig() throws IOException;
 
   /** Makes a client request with the given session key, which refreshes or creates the session. */
-  void request(int listener, int service, byte[] key) throws IOException;
+  void sendClientRequest(int listener, int service, byte[] key) throws IOException;
 
   /** Adds or replaces a session ({@code poundctl -N}). */
-  void add(int listener, int service, byte[] key, int backend) throws IOException;
+  void addSession(int listener, int service, byte[] key, int backend) throws IOException;
 
   /** Deletes a session ({@code poundctl -n}). */
-  void delete(int listener, int service, byte[] key) throws IOException;
+  void deleteSession(int listener, int service, byte[] key) throws IOException;
 
   /** Deletes the sessions of a backend ({@code poundctl -f}). */
   void deleteBackendSessions(int listener, int service, int backend) throws IOException;
@@ -93,7 +93,7 @@ public interface PoundProcess extends AutoCloseable {
   void close();
 
   /** Encodes text as a session key in ISO-8859-1. */
-  static byte[] key(String text) {
+  static byte[] encodeSessionKey(String text) {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }
 }

@@ -122,13 +122,13 @@ public final class PoundSimulatorProcess implements PoundProcess {
    *
    * @throws IllegalStateException if the command fails or the simulator has exited
    */
-  public String command(String command) throws IOException {
-    List<String> lines = commandLines(command);
+  public String runCommand(String command) throws IOException {
+    List<String> lines = runCommandAndReadAllLines(command);
     return lines.get(lines.size() - 1);
   }
 
   /** Runs a command and returns all response lines, the last without its {@code ok} prefix. */
-  public List<String> commandLines(String command) throws IOException {
+  public List<String> runCommandAndReadAllLines(String command) throws IOException {
     List<String> lines = new ArrayList<>();
     try {
       commands.write(command);
@@ -152,7 +152,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
 
   /** Returns one named value from the simulator's {@code stats} command. */
   public String readStatistic(String name) throws IOException {
-    for (String pair : command("stats").split(" ", -1)) {
+    for (String pair : runCommand("stats").split(" ", -1)) {
       if (pair.startsWith(name + "=")) {
         return pair.substring(name.length() + 1);
       }
@@ -161,27 +161,27 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   public int sessionCount() throws IOException {
-    return Integer.parseInt(command("count"));
+    return Integer.parseInt(runCommand("count"));
   }
 
   /** Returns an order-independent digest of all sessions. */
   public String digest() throws IOException {
-    return command("digest");
+    return runCommand("digest");
   }
 
   /** Simulates requests with {@code count} different session keys, spread over the services. */
   public void generateTraffic(int count, String prefix) throws IOException {
-    command("traffic " + count + " " + prefix);
+    runCommand("traffic " + count + " " + prefix);
   }
 
   /** Deletes expired sessions now and returns their number. */
   public int expireSessions() throws IOException {
-    return Integer.parseInt(command("expire"));
+    return Integer.parseInt(runCommand("expire"));
   }
 
   /** Freezes the simulator's clock at the given time. */
   public void freezeClock(long unixSeconds) throws IOException {
-    command("clock " + unixSeconds);
+    runCommand("clock " + unixSeconds);
   }
 
   /** Returns the exit status of the terminated process; see {@link Main#CRASH_EXIT_STATUS}. */
@@ -236,18 +236,18 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void request(int listener, int service, byte[] key) throws IOException {
-    command("request " + formatServiceAndKey(listener, service, key));
+  public void sendClientRequest(int listener, int service, byte[] key) throws IOException {
+    runCommand("request " + formatServiceAndKey(listener, service, key));
   }
 
   @Override
-  public void add(int listener, int service, byte[] key, int backend) throws IOException {
-    command("add " + formatServiceAndKey(listener, service, key) + " " + backend);
+  public void addSession(int listener, int service, byte[] key, int backend) throws IOException {
+    runCommand("add " + formatServiceAndKey(listener, service, key) + " " + backend);
   }
 
   @Override
-  public void delete(int listener, int service, byte[] key) throws IOException {
-    command("delete " + formatServiceAndKey(listener, service, key));
+  public void deleteSession(int listener, int service, byte[] key) throws IOException {
+    runCommand("delete " + formatServiceAndKey(listener, service, key));
   }
 
   private static String formatServiceAndKey(int listener, int service, byte[] key) {
@@ -256,23 +256,23 @@ public final class PoundSimulatorProcess implements PoundProcess {
 
   @Override
   public void deleteBackendSessions(int listener, int service, int backend) throws IOException {
-    command("flush " + listener + " " + service + " " + backend);
+    runCommand("flush " + listener + " " + service + " " + backend);
   }
 
   @Override
   public void setBackendDisabled(int listener, int service, int backend, boolean disabled)
       throws IOException {
-    command((disabled ? "disable " : "enable ") + listener + " " + service + " " + backend);
+    runCommand((disabled ? "disable " : "enable ") + listener + " " + service + " " + backend);
   }
 
   @Override
   public void killBackend(int listener, int service, int backend) throws IOException {
-    command("killbackend " + listener + " " + service + " " + backend);
+    runCommand("killbackend " + listener + " " + service + " " + backend);
   }
 
   @Override
   public List<Session> sessions() throws IOException {
-    List<String> lines = commandLines("dump");
+    List<String> lines = runCommandAndReadAllLines("dump");
     return lines.subList(0, lines.size() - 1).stream().map(Session::parse).toList();
   }
 

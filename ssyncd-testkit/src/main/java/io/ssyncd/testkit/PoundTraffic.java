@@ -45,7 +45,8 @@ public final class PoundTraffic {
   static String request(Farm farm, int listener, int service, byte[] key) throws IOException {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
     Farm.Service to = (listener < 0 ? farm.globals() : at.services()).get(service);
-    String path = listener < 0 ? to.globalPathAt(service) : to.pathAt(service);
+    String path =
+        listener < 0 ? to.urlPrefixAsGlobalService(service) : to.urlPrefixInListener(service);
     String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
   }

@@ -79,6 +79,7 @@ final class PoundctlRunner {
     int backend = Integer.parseInt(match.group(2));
     String content =
         farm.listeners().get(listener).services().get(service).backends().get(backend).content();
-    return new Session(listener, service, backend, PoundProcess.key(match.group(1)), content, -1);
+    return new Session(
+        listener, service, backend, PoundProcess.encodeSessionKey(match.group(1)), content, -1);
   }
 }

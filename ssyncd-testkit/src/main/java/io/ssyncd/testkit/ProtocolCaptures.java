@@ -55,7 +55,7 @@ public final class ProtocolCaptures {
    * Returns the bytes of a capture, given its full name or its leading number, such as {@code
    * "10"}.
    */
-  public static byte[] bytes(String nameOrNumber) {
+  public static byte[] readCapture(String nameOrNumber) {
     for (String name : NAMES) {
       if (name.equals(nameOrNumber) || name.startsWith(nameOrNumber + "_")) {
         return readResource(name + ".bin");

@@ -248,18 +248,18 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void request(int listener, int service, byte[] key) throws IOException {
+  public void sendClientRequest(int listener, int service, byte[] key) throws IOException {
     PoundTraffic.request(farm, listener, service, key);
   }
 
   @Override
-  public void add(int listener, int service, byte[] key, int backend) throws IOException {
-    poundctl.run("-N", "" + listener, "" + service, keyToArgument(key), "" + backend);
+  public void addSession(int listener, int service, byte[] key, int backend) throws IOException {
+    poundctl.run("-N", "" + listener, "" + service, formatKeyAsPoundctlArgument(key), "" + backend);
   }
 
   @Override
-  public void delete(int listener, int service, byte[] key) throws IOException {
-    poundctl.run("-n", "" + listener, "" + service, keyToArgument(key));
+  public void deleteSession(int listener, int service, byte[] key) throws IOException {
+    poundctl.run("-n", "" + listener, "" + service, formatKeyAsPoundctlArgument(key));
   }
 
   @Override
@@ -282,10 +282,10 @@ public final class RealPound implements PoundProcess {
             .findFirst()
             .orElseThrow(() -> new IllegalStateException("the backend has no session"));
     backends.stop(farm.listeners().get(listener).services().get(service).backends().get(backend));
-    request(listener, service, session.key());
+    sendClientRequest(listener, service, session.key());
   }
 
-  private static String keyToArgument(byte[] key) {
+  private static String formatKeyAsPoundctlArgument(byte[] key) {
     for (byte b : key) {
       if (b < 0x20) {
         throw new IllegalArgumentException("not a key for a command line");

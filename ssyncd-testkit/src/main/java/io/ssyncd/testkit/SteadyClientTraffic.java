@@ -60,12 +60,14 @@ public final class SteadyClientTraffic {
       // A new "rate" command cancels the Pound simulator's running traffic. This command has a
       // duration of zero, so the simulator makes one last request and then stops.
       sendRateCommand(member, 10_000, 0, "last-of-" + keyPrefix(member));
-      member.pound(farm).command("wait");
+      member.pound(farm).runSimulatorCommand("wait");
     }
   }
 
   private void sendRateCommand(
       DaemonMember member, int requestsPerSecond, int seconds, String prefix) {
-    member.pound(farm).command("rate " + requestsPerSecond + " " + seconds + " " + prefix);
+    member
+        .pound(farm)
+        .runSimulatorCommand("rate " + requestsPerSecond + " " + seconds + " " + prefix);
   }
 }

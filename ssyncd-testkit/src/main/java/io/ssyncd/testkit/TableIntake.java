@@ -75,7 +75,7 @@ public final class TableIntake implements Intake {
    * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
    * labels, which are service and backend IDs that do not depend on the order in pound.cfg.
    */
-  public void enableLabels() {
+  public void enableStableSessionIds() {
     labelsEnabled = true;
   }
 
@@ -98,7 +98,7 @@ public final class TableIntake implements Intake {
    * Returns the number of calls to {@link #replaced}. Each call reports that the local Pound or
    * kernel table lost its records, which must therefore be restored.
    */
-  public synchronized int replacementCount() {
+  public synchronized int restoreRequestCount() {
     return replacements;
   }
 

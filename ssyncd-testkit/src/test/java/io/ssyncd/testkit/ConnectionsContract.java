@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.key;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -16,28 +16,28 @@ abstract class ConnectionsContract extends PoundConformance {
   @Test
   void sendsNoEventsBeforeSyncRequest() throws IOException {
     SyncClient client = connect();
-    pound.add(0, 3, key("before"), 1);
+    pound.addSession(0, 3, encodeSessionKey("before"), 1);
 
     assertThat(client.readFrames(QUIET)).isEmpty();
     assertThat(keys(dump(client, 1))).containsExactly("before");
   }
 
   @Test
-  void eventsContinueAfterAWrite() throws IOException {
+  void poundKeepsSendingSessionEventsAfterASessionIsWritten() throws IOException {
     SyncClient client = subscribeToEvents();
     client.send(write(0, 3, 1, "written").encode());
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 1);
 
-    pound.add(0, 3, key("after"), 1);
+    pound.addSession(0, 3, encodeSessionKey("after"), 1);
 
     assertThat(keys(frames(client, 1))).containsExactly("after");
   }
 
   @Test
-  void eventsGoToTheNewestConnectionButOnlyAfterASyncRequest() throws IOException {
+  void poundSendsEventsToNewestConnectionOnceADumpIsRequested() throws IOException {
     SyncClient old = subscribeToEvents();
     SyncClient young = connectAndAwaitAccept("young");
-    pound.add(0, 3, key("a"), 1);
+    pound.addSession(0, 3, encodeSessionKey("a"), 1);
 
     assertThat(old.readFrames(QUIET)).isEmpty();
     assertThat(young.readFrames(QUIET)).isEmpty();
@@ -45,7 +45,7 @@ abstract class ConnectionsContract extends PoundConformance {
     old.send(SyncFrame.syncRequest(FARM));
     assertThat(keys(frames(young, 2))).containsExactlyInAnyOrder("a", "young");
     assertThat(old.readFrames(QUIET)).isEmpty();
-    pound.add(0, 3, key("b"), 1);
+    pound.addSession(0, 3, encodeSessionKey("b"), 1);
     assertThat(keys(frames(young, 1))).containsExactly("b");
   }
 
@@ -63,7 +63,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void closingAnyConnectionStopsEventsUntilNextConnection() throws IOException {
+  void poundStopsSendingEventsWhenAnyClientDisconnectsUntilANewOneConnects() throws IOException {
     SyncClient old = subscribeToEvents();
     SyncClient young = connectAndAwaitAccept("young");
     assertThat(dump(young, 1)).hasSize(1);
@@ -72,7 +72,7 @@ abstract class ConnectionsContract extends PoundConformance {
         .atMost(TIMEOUT)
         .until(
             () -> {
-              pound.add(0, 3, key("young"), 1);
+              pound.addSession(0, 3, encodeSessionKey("young"), 1);
               return young.readFrames(QUIET).isEmpty();
             });
 
@@ -116,7 +116,7 @@ abstract class ConnectionsContract extends PoundConformance {
     SyncClient client = subscribeToEvents();
     breakEventStream(client);
 
-    pound.add(0, 3, key("unheard"), 1);
+    pound.addSession(0, 3, encodeSessionKey("unheard"), 1);
     SyncClient next = connect();
     assertThat(next.requestDump(FARM, QUIET)).isEmpty();
     next.send(write(0, 3, 1, "written").encode());
@@ -127,7 +127,7 @@ abstract class ConnectionsContract extends PoundConformance {
 
     pound.restart();
     SyncClient last = subscribeToEvents();
-    pound.add(0, 3, key("heard"), 1);
+    pound.addSession(0, 3, encodeSessionKey("heard"), 1);
     assertThat(keys(frames(last, 1))).containsExactly("heard");
   }
 
@@ -165,7 +165,7 @@ abstract class ConnectionsContract extends PoundConformance {
             () -> {
               try {
                 for (int i = 0; i < count; i++) {
-                  pound.request(0, 3, key("stall-" + i));
+                  pound.sendClientRequest(0, 3, encodeSessionKey("stall-" + i));
                   progress.incrementAndGet();
                 }
               } catch (IOException | IllegalStateException e) {

@@ -16,8 +16,8 @@ abstract class CrashesContract extends PoundConformance {
   static Stream<Arguments> deadly() {
     SyncFrame good = write(0, 3, 1, "key");
     return Stream.of(
-        Arguments.of("capture 34: empty key", ProtocolCaptures.bytes("34")),
-        Arguments.of("capture 35: service 9 of 4", ProtocolCaptures.bytes("35")),
+        Arguments.of("capture 34: empty key", ProtocolCaptures.readCapture("34")),
+        Arguments.of("capture 35: service 9 of 4", ProtocolCaptures.readCapture("35")),
         Arguments.of("empty key", good.withKey(new byte[0]).encode()),
         Arguments.of("empty content", good.withContent(new byte[0]).encode()),
         Arguments.of("service 4 of 4", good.withIds(0, 4, 0).encode()),
@@ -33,7 +33,7 @@ abstract class CrashesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {6, 9, 20, 23})
-  void poundCrashesOnFragmentedFrameWhoseLengthFieldIsFive(int at) throws IOException {
+  void poundCrashesOnFragmentedFrameWhoseLengthFieldIsTooSmall(int at) throws IOException {
     byte[] frame = write(0, 3, 1, "key").encode(5);
     assertCrashesPound(Arrays.copyOf(frame, at), Arrays.copyOfRange(frame, at, frame.length));
   }

@@ -17,7 +17,7 @@ abstract class ExpiryContract extends PoundConformance {
   @Test
   void expiredSessionsProduceTheCapturedDeleteEvents() throws IOException {
     SyncClient client = subscribeToEvents();
-    byte[] captured = ProtocolCaptures.bytes("28");
+    byte[] captured = ProtocolCaptures.readCapture("28");
     long now = System.currentTimeMillis() / 1000;
     for (SyncFrame gone : SyncFrame.parse(captured)) {
       client.send(

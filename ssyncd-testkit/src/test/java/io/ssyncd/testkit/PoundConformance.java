@@ -46,7 +46,7 @@ abstract class PoundConformance {
   @BeforeEach
   void restartWorker() throws IOException {
     if (pound instanceof PoundSimulatorProcess simulator && pound.isAlive()) {
-      simulator.command("restart-worker");
+      simulator.runCommand("restart-worker");
     } else {
       pound.restart();
     }
@@ -87,10 +87,10 @@ abstract class PoundConformance {
         .atMost(TIMEOUT)
         .until(
             () -> {
-              pound.add(0, 3, PoundProcess.key("marker"), 0);
+              pound.addSession(0, 3, PoundProcess.encodeSessionKey("marker"), 0);
               return !client.readFrames(Duration.ofMillis(50)).isEmpty();
             });
-    pound.delete(0, 3, PoundProcess.key("marker"));
+    pound.deleteSession(0, 3, PoundProcess.encodeSessionKey("marker"));
     Awaitility.await("the marker is gone")
         .atMost(TIMEOUT)
         .until(

@@ -8,14 +8,14 @@ class ProtocolCapturesTest {
   @Test
   void everyCaptureExistsAndStartsWithMagicNumber() {
     for (String name : ProtocolCaptures.NAMES) {
-      assertThat(ProtocolCaptures.bytes(name)).as(name).startsWith(0xef, 0xab);
+      assertThat(ProtocolCaptures.readCapture(name)).as(name).startsWith(0xef, 0xab);
     }
   }
 
   @Test
   void aCaptureIsFoundByItsNumber() {
-    assertThat(ProtocolCaptures.bytes("10"))
-        .isEqualTo(ProtocolCaptures.bytes("10_SESS_ADD_parm"))
+    assertThat(ProtocolCaptures.readCapture("10"))
+        .isEqualTo(ProtocolCaptures.readCapture("10_SESS_ADD_parm"))
         .hasSize(43);
   }
 

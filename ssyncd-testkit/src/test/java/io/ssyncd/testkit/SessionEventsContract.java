@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.key;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Session;
@@ -45,9 +45,9 @@ abstract class SessionEventsContract extends PoundConformance {
   void newSessionEventMatchesCapturedBytes(String capture, int listener, int service, String text)
       throws IOException {
     SyncClient client = subscribeToEvents();
-    byte[] captured = ProtocolCaptures.bytes(capture);
+    byte[] captured = ProtocolCaptures.readCapture(capture);
 
-    pound.request(listener, service, key(text));
+    pound.sendClientRequest(listener, service, encodeSessionKey(text));
 
     byte[] announced = client.read(captured.length, TIMEOUT);
     SyncFrame frame = only(SyncFrame.parse(announced));
@@ -60,8 +60,8 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void refreshEventMatchesCapturedBytesAndIsSentOncePerSecond() throws IOException {
     SyncClient client = subscribeToEvents();
-    byte[] captured = ProtocolCaptures.bytes("11");
-    pound.request(0, 3, key("abc"));
+    byte[] captured = ProtocolCaptures.readCapture("11");
+    pound.sendClientRequest(0, 3, encodeSessionKey("abc"));
     SyncFrame added = only(SyncFrame.parse(client.read(captured.length, TIMEOUT)));
 
     List<SyncFrame> updates = new ArrayList<>();
@@ -71,7 +71,7 @@ abstract class SessionEventsContract extends PoundConformance {
         .pollInterval(Duration.ofMillis(10))
         .until(
             () -> {
-              pound.request(0, 3, key("abc"));
+              pound.sendClientRequest(0, 3, encodeSessionKey("abc"));
               requests[0]++;
               updates.addAll(client.readFrames(Duration.ofMillis(5)));
               return updates.size() >= 2;
@@ -88,9 +88,9 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void ipSessionEventMatchesCapturedBytes() throws IOException {
     SyncClient client = subscribeToEvents();
-    byte[] captured = ProtocolCaptures.bytes("12");
+    byte[] captured = ProtocolCaptures.readCapture("12");
     byte[] first = Arrays.copyOf(captured, captured.length / 2);
-    pound.request(0, 0, key("127.0.0.1"));
+    pound.sendClientRequest(0, 0, encodeSessionKey("127.0.0.1"));
 
     SyncFrame added = only(SyncFrame.parse(client.read(first.length, TIMEOUT)));
 
@@ -103,32 +103,32 @@ abstract class SessionEventsContract extends PoundConformance {
   void poundctlAddDeleteAndFlushEventsMatchCapturedBytes() throws IOException {
     SyncClient client = subscribeToEvents();
 
-    pound.add(0, 3, key("ctlkey"), 1);
-    pound.add(0, 3, key("ctlkey"), 0);
-    pound.add(0, 3, key("abc"), 1);
-    pound.delete(0, 3, key("abc"));
-    pound.add(0, 3, key("A".repeat(127)), 0);
+    pound.addSession(0, 3, encodeSessionKey("ctlkey"), 1);
+    pound.addSession(0, 3, encodeSessionKey("ctlkey"), 0);
+    pound.addSession(0, 3, encodeSessionKey("abc"), 1);
+    pound.deleteSession(0, 3, encodeSessionKey("abc"));
+    pound.addSession(0, 3, encodeSessionKey("A".repeat(127)), 0);
     pound.deleteBackendSessions(0, 3, 0);
 
     List<SyncFrame> events = frames(client, 7);
     assertThat(events).hasSize(7);
     assertThat(events.get(0).encode(5))
-        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("22"), events.get(0)));
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.readCapture("22"), events.get(0)));
     assertThat(events.get(1).encode(5))
-        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("23"), events.get(1)));
-    assertThat(events.get(3).encode(5)).isEqualTo(ProtocolCaptures.bytes("20"));
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.readCapture("23"), events.get(1)));
+    assertThat(events.get(3).encode(5)).isEqualTo(ProtocolCaptures.readCapture("20"));
     assertThat(events.get(4).encode(5))
-        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.bytes("25"), events.get(4)));
+        .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.readCapture("25"), events.get(4)));
     assertThat(SyncFrame.concat(events.get(5).encode(5), events.get(6).encode(5)))
-        .isEqualTo(ProtocolCaptures.bytes("26"));
+        .isEqualTo(ProtocolCaptures.readCapture("26"));
   }
 
   @Test
   void aDeadBackendLosesAllItsSessions() throws IOException {
     SyncClient client = subscribeToEvents();
-    pound.add(1, 1, key("a"), 0);
-    pound.add(1, 1, key("b"), 0);
-    pound.add(1, 1, key("c"), 1);
+    pound.addSession(1, 1, encodeSessionKey("a"), 0);
+    pound.addSession(1, 1, encodeSessionKey("b"), 0);
+    pound.addSession(1, 1, encodeSessionKey("c"), 1);
     frames(client, 3);
 
     pound.killBackend(1, 1, 0);
@@ -144,7 +144,7 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void disablingABackendSendsNoEvents() throws IOException {
     SyncClient client = subscribeToEvents();
-    pound.add(0, 3, key("a"), 1);
+    pound.addSession(0, 3, encodeSessionKey("a"), 1);
     frames(client, 1);
 
     pound.setBackendDisabled(0, 3, 1, true);
@@ -155,14 +155,14 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void dumpMatchesCapturedBytes() throws IOException {
-    byte[] captured = ProtocolCaptures.bytes("02");
+    byte[] captured = ProtocolCaptures.readCapture("02");
     List<SyncFrame> sessions = SyncFrame.parse(captured);
     SyncClient client = connect();
     for (SyncFrame session : sessions) {
       client.send(session.withAction(SyncFrame.WRITE).encode());
     }
 
-    client.send(ProtocolCaptures.bytes("01"));
+    client.send(ProtocolCaptures.readCapture("01"));
 
     assertReceivesExactly(client, captured);
   }
@@ -173,7 +173,7 @@ abstract class SessionEventsContract extends PoundConformance {
     IntStream.range(0, 60).forEach(i -> sendUnchecked(client, write(0, 3, 0, "key-" + i)));
     Awaitility.await().atMost(TIMEOUT).until(() -> pound.sessions().size() == 60);
     for (int i = 0; i < 45; i++) {
-      pound.delete(0, 3, key("key-" + i));
+      pound.deleteSession(0, 3, encodeSessionKey("key-" + i));
     }
 
     List<String> dumped = keys(dump(client, 15));
@@ -204,7 +204,7 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void restartedPoundHasNewPidAndNoSessions() throws IOException {
-    pound.add(0, 3, key("a"), 1);
+    pound.addSession(0, 3, encodeSessionKey("a"), 1);
     long before = pound.pid();
 
     pound.restart();
@@ -217,8 +217,8 @@ abstract class SessionEventsContract extends PoundConformance {
 
   @Test
   void poundctlAndDumpListTheSameSessions() throws IOException {
-    pound.add(0, 3, key("a"), 1);
-    pound.add(1, 1, key("b"), 2);
+    pound.addSession(0, 3, encodeSessionKey("a"), 1);
+    pound.addSession(1, 1, encodeSessionKey("b"), 2);
 
     List<SyncFrame> dump = dump(connect(), 2);
 

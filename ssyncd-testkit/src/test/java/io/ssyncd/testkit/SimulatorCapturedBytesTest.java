@@ -34,9 +34,11 @@ class SimulatorCapturedBytesTest {
         PoundSimulator.start(
             Fixture.farm(),
             directory,
-            PoundSimulator.Options.DEFAULT.withClock(clock).withSweepInterval(Duration.ZERO));
+            PoundSimulator.SimulatorOptions.DEFAULT
+                .withClock(clock)
+                .withSweepInterval(Duration.ZERO));
     client = SyncClient.connect(pound.socket());
-    client.send(ProtocolCaptures.bytes("01"));
+    client.send(ProtocolCaptures.readCapture("01"));
     Awaitility.await().until(() -> pound.stats().dumps() == 1);
   }
 
@@ -49,7 +51,7 @@ class SimulatorCapturedBytesTest {
   @ParameterizedTest
   @ValueSource(strings = {"10", "13", "14", "15", "16", "17", "18", "22", "23", "25", "36"})
   void addEventsMatchCapturedBytes(String capture) throws IOException {
-    for (SyncFrame frame : SyncFrame.parse(ProtocolCaptures.bytes(capture))) {
+    for (SyncFrame frame : SyncFrame.parse(ProtocolCaptures.readCapture(capture))) {
       clock.set(frame.lastAccess());
       // Only a WRITE frame can create a key longer than 127 bytes. Capture 36 is the dump of such a
       // key.
@@ -60,19 +62,19 @@ class SimulatorCapturedBytesTest {
                 .withKey(
                     (frame.keyText() + "\0").getBytes(java.nio.charset.StandardCharsets.ISO_8859_1))
                 .encode());
-        client.send(ProtocolCaptures.bytes("31"));
+        client.send(ProtocolCaptures.readCapture("31"));
       } else {
         pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
       }
     }
 
-    assertExactly(ProtocolCaptures.bytes(capture));
+    assertExactly(ProtocolCaptures.readCapture(capture));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"11", "12"})
   void refreshEventsMatchCapturedBytes(String capture) throws IOException {
-    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.bytes(capture));
+    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
     SyncFrame first = frames.get(0);
     clock.set(first.lastAccess() - 1);
     pound.add(first.listener(), first.service(), first.key(), first.backend());
@@ -84,13 +86,13 @@ class SimulatorCapturedBytesTest {
       pound.request(frame.listener(), frame.service(), frame.key());
     }
 
-    assertExactly(ProtocolCaptures.bytes(capture));
+    assertExactly(ProtocolCaptures.readCapture(capture));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"20", "26", "28"})
   void deleteEventsMatchCapturedBytes(String capture) throws IOException {
-    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.bytes(capture));
+    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
     for (SyncFrame frame : frames) {
       pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
     }
@@ -106,7 +108,7 @@ class SimulatorCapturedBytesTest {
       }
     }
 
-    assertExactly(ProtocolCaptures.bytes(capture));
+    assertExactly(ProtocolCaptures.readCapture(capture));
   }
 
   private void expectFrames(int frames) throws IOException {
@@ -120,14 +122,14 @@ class SimulatorCapturedBytesTest {
 
   @Test
   void dumpMatchesCapturedBytes() throws IOException {
-    byte[] captured = ProtocolCaptures.bytes("02");
+    byte[] captured = ProtocolCaptures.readCapture("02");
     for (SyncFrame frame : SyncFrame.parse(captured)) {
       clock.set(frame.lastAccess());
       pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
     }
     expectFrames(2);
 
-    client.send(ProtocolCaptures.bytes("31"));
+    client.send(ProtocolCaptures.readCapture("31"));
 
     assertExactly(captured);
   }
@@ -135,7 +137,7 @@ class SimulatorCapturedBytesTest {
   @ParameterizedTest
   @ValueSource(strings = {"34", "35"})
   void crashesOnCapturedMalformedFrames(String capture) throws IOException {
-    client.send(ProtocolCaptures.bytes(capture));
+    client.send(ProtocolCaptures.readCapture(capture));
 
     assertThat(pound.crashFuture().orTimeout(10, java.util.concurrent.TimeUnit.SECONDS).join())
         .contains(capture.equals("34") ? "empty key" : "service 9");
@@ -146,9 +148,9 @@ class SimulatorCapturedBytesTest {
   void ignoresLegacyMasterToBackupFrames() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
-    pound.add(0, 0, PoundProcess.key("alpha"), 1);
-    client.send(ProtocolCaptures.bytes("51"));
-    client.send(ProtocolCaptures.bytes("31"));
+    pound.add(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);
+    client.send(ProtocolCaptures.readCapture("51"));
+    client.send(ProtocolCaptures.readCapture("31"));
     Awaitility.await().until(() -> pound.stats().dumps() == 2);
 
     assertThat(pound.sessions()).extracting(Session::keyText).containsExactly("alpha");

@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.key;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,7 +18,7 @@ class SimulatorProcessTest {
   void simulatedCrashExitsLikeASegmentationFault(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
         SyncClient client = SyncClient.connect(pound.socket())) {
-      client.send(ProtocolCaptures.bytes("35"));
+      client.send(ProtocolCaptures.readCapture("35"));
 
       Awaitility.await().until(() -> !pound.isAlive());
       assertThat(pound.exitStatus()).isEqualTo(Main.CRASH_EXIT_STATUS);
@@ -42,25 +42,27 @@ class SimulatorProcessTest {
   void controlCommandsReturnResultOrError(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound =
         PoundSimulatorProcess.start(directory, Fixture.farm(), "--clock", "1900000000")) {
-      pound.add(0, 3, key("a"), 1);
-      pound.request(1, 1, key("b"));
+      pound.addSession(0, 3, encodeSessionKey("a"), 1);
+      pound.sendClientRequest(1, 1, encodeSessionKey("b"));
       assertThat(pound.sessionCount()).isEqualTo(2);
-      assertThat(pound.commandLines("dump")).contains("0 3 1 61 127.0.0.1 1900000000").hasSize(3);
+      assertThat(pound.runCommandAndReadAllLines("dump"))
+          .contains("0 3 1 61 127.0.0.1 1900000000")
+          .hasSize(3);
       String digest = pound.digest();
-      pound.command("clock +1");
-      assertThat(pound.command("touch 0/3 a")).isEmpty();
+      pound.runCommand("clock +1");
+      assertThat(pound.runCommand("touch 0/3 a")).isEmpty();
       assertThat(pound.digest()).isNotEqualTo(digest);
-      assertThatThrownBy(() -> pound.command("touch 0/3 x")).hasMessageContaining("no such");
-      assertThatThrownBy(() -> pound.command("add 0/9 x 0")).hasMessageContaining("no service");
-      assertThatThrownBy(() -> pound.command("add 0/3 x 7")).hasMessageContaining("no backend");
-      assertThatThrownBy(() -> pound.command("add 0/3")).hasMessageContaining("too few");
-      assertThatThrownBy(() -> pound.command("nonsense")).hasMessageContaining("unknown");
-      assertThat(pound.command("killbackend 0 3 1")).isEqualTo("1");
-      pound.command("rate 1000 1 r");
-      assertThat(pound.command("wait")).isEqualTo("1000");
+      assertThatThrownBy(() -> pound.runCommand("touch 0/3 x")).hasMessageContaining("no such");
+      assertThatThrownBy(() -> pound.runCommand("add 0/9 x 0")).hasMessageContaining("no service");
+      assertThatThrownBy(() -> pound.runCommand("add 0/3 x 7")).hasMessageContaining("no backend");
+      assertThatThrownBy(() -> pound.runCommand("add 0/3")).hasMessageContaining("too few");
+      assertThatThrownBy(() -> pound.runCommand("nonsense")).hasMessageContaining("unknown");
+      assertThat(pound.runCommand("killbackend 0 3 1")).isEqualTo("1");
+      pound.runCommand("rate 1000 1 r");
+      assertThat(pound.runCommand("wait")).isEqualTo("1000");
       assertThat(pound.sessionCount()).isEqualTo(1001);
       assertThat(pound.readStatistic("deaf")).isEqualTo("false");
-      pound.command("restart-worker");
+      pound.runCommand("restart-worker");
       assertThat(pound.sessionCount()).isZero();
     }
   }
@@ -68,11 +70,11 @@ class SimulatorProcessTest {
   @Test
   void stalledSimulatorAcceptsNoConnectionUntilResumed(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm())) {
-      pound.command("stall");
+      pound.runCommand("stall");
       try (SyncClient client = SyncClient.connect(pound.socket())) {
-        client.send(ProtocolCaptures.bytes("32"));
+        client.send(ProtocolCaptures.readCapture("32"));
         assertThat(pound.readStatistic("connections")).isEqualTo("0");
-        pound.command("resume");
+        pound.runCommand("resume");
         Awaitility.await().until(() -> pound.sessionCount() == 1);
       }
     }

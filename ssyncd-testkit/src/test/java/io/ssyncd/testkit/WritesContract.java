@@ -1,6 +1,6 @@
 package io.ssyncd.testkit;
 
-import static io.ssyncd.testkit.PoundProcess.key;
+import static io.ssyncd.testkit.PoundProcess.encodeSessionKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -30,9 +30,9 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void wellFormedWriteCreatesSession() throws IOException {
-    SyncFrame sent = SyncFrame.parse(ProtocolCaptures.bytes("32")).get(0);
+    SyncFrame sent = SyncFrame.parse(ProtocolCaptures.readCapture("32")).get(0);
 
-    SyncFrame session = only(writeAndDump(ProtocolCaptures.bytes("32")));
+    SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("32")));
 
     assertThat(session.keyText()).isEqualTo("k1");
     assertThat(session.contentText()).isEqualTo("127.0.0.1");
@@ -42,29 +42,29 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void dumpOfSessionWith254ByteKeyMatchesCapturedBytes() throws IOException {
-    SyncFrame captured = SyncFrame.parse(ProtocolCaptures.bytes("36")).get(0);
+    SyncFrame captured = SyncFrame.parse(ProtocolCaptures.readCapture("36")).get(0);
     SyncFrame sent = SyncFrame.write(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
     SyncClient client = connect();
     client.send(sent.encode());
     client.send(SyncFrame.syncRequest(FARM));
 
-    assertReceivesExactly(client, ProtocolCaptures.bytes("36"));
+    assertReceivesExactly(client, ProtocolCaptures.readCapture("36"));
   }
 
   @Test
-  void legacyWritesAreStoredOnlyForExistingBackends() throws IOException {
+  void poundStoresSessionsFromLegacyDaemonOnlyIfTheirBackendExists() throws IOException {
     // The capture has three frames. The third refers to backend index 2 of a service with only two
     // backends.
-    assertThat(keys(writeAndDump(ProtocolCaptures.bytes("30"), 2)))
+    assertThat(keys(writeAndDump(ProtocolCaptures.readCapture("30"), 2)))
         .containsExactlyInAnyOrder("user-session-key-00000000", "user-session-key-00000001");
     assertThat(pound.isAlive()).isTrue();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
-  void unterminatedKeyThatFillsItsHeapBlockIsCorrupted(int size) throws IOException {
-    byte[] text = key("x".repeat(size));
+  void poundAppendsGarbageToUnterminatedKeyThatFillsItsAllocation(int size) throws IOException {
+    byte[] text = encodeSessionKey("x".repeat(size));
     SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
     assertThat(session.key().length).isGreaterThan(size);
@@ -73,15 +73,15 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void poundCorruptsKeyWithoutTrailingNulFromCapturedWriteFrame() throws IOException {
-    SyncFrame session = only(writeAndDump(ProtocolCaptures.bytes("33")));
+    SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void keyWithoutTrailingNulIsStoredIntactIfItDoesNotFillItsHeapBlock(int size) throws IOException {
-    byte[] text = key("y".repeat(size));
+  void poundStoresUnterminatedKeyIntactIfItsAllocationHasSpareBytes(int size) throws IOException {
+    byte[] text = encodeSessionKey("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
   }
@@ -98,7 +98,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void lastAccessZeroMeansNow() throws IOException {
+  void poundUsesCurrentTimeIfWrittenLastAccessTimeIsZero() throws IOException {
     long before = System.currentTimeMillis() / 1000;
 
     SyncFrame session = only(writeAndDump(write(0, 3, 0, "k").withLastAccess(0).encode()));
@@ -115,7 +115,7 @@ abstract class WritesContract extends PoundConformance {
   }
 
   @Test
-  void unknownListenersAndBackendsAreOnlyLogged() throws IOException {
+  void poundSkipsSessionsForUnknownListenerOrBackendWithoutCrashing() throws IOException {
     byte[] frames =
         SyncFrame.concat(
             write(2, 0, 0, "no-listener").encode(),
@@ -139,7 +139,8 @@ abstract class WritesContract extends PoundConformance {
   void poundIgnoresFarmNameAndBackendAddressFieldsOfAWriteFrame() throws IOException {
     SyncFrame frame = SyncFrame.write("another", 0, 3, 1, "k", 1_900_000_000);
 
-    SyncFrame session = only(writeAndDump(frame.withContent(key("192.0.2.1\0")).encode()));
+    SyncFrame session =
+        only(writeAndDump(frame.withContent(encodeSessionKey("192.0.2.1\0")).encode()));
 
     assertThat(session.farm()).isEqualTo(FARM);
     assertThat(session.contentText()).isEqualTo("127.0.0.1");

@@ -36,7 +36,7 @@ public abstract class LoadedClusterFixture {
             // Every Pound receives traffic. A new leader must not adopt local sessions, so that an
             // acknowledged session identifies the leader.
             .addConfigLine("http.adopt = never")
-            .environment("SSYNCD_JAVA_OPTS", "")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     cluster.startPounds().start();

@@ -27,7 +27,7 @@ public final class RecoveryAssertions {
     cluster.awaitConvergence();
     assertThat(cluster.running()).isEqualTo(cluster.members());
     for (DaemonMember member : cluster.members()) {
-      assertThat(acknowledged.missingIn(member, "f1"))
+      assertThat(acknowledged.findKeysMissingOnMember(member, "f1"))
           .as(
               "what was acknowledged and %s has not, of %d sessions",
               member.name(), acknowledged.count())

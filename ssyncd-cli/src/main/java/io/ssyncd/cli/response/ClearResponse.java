@@ -12,6 +12,6 @@ public final class ClearResponse extends JsonView {
 
   /** Returns how many records were removed from each local table or map. */
   public Map<String, Long> removedCounts() {
-    return countsOf(field("emptied"));
+    return toCountsByFieldName(field("emptied"));
   }
 }

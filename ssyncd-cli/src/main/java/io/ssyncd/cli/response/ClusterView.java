@@ -17,11 +17,11 @@ public class ClusterView extends JsonView {
 
   /** Returns the name of the responding member. */
   public String memberName() {
-    return string("node");
+    return stringField("node");
   }
 
   public String state() {
-    return string("state");
+    return stringField("state");
   }
 
   public long term() {
@@ -38,11 +38,11 @@ public class ClusterView extends JsonView {
 
   /** Returns the members, or none if the daemon is not in a cluster. */
   public List<MemberView> members() {
-    return listOf(field("members"), MemberView::new);
+    return mapArrayElements(field("members"), MemberView::new);
   }
 
   public List<WarningView> warnings() {
-    return listOf(field(WARNINGS), WarningView::new);
+    return mapArrayElements(field(WARNINGS), WarningView::new);
   }
 
   /** Returns the warnings unparsed, for JSON output. */

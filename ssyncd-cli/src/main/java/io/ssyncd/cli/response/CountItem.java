@@ -21,6 +21,6 @@ public final class CountItem extends ScopeView {
 
   /** Returns one session count for each Pound service of the farm. */
   public List<CountItem> countsPerService() {
-    return listOf(field(SERVICES), CountItem::new);
+    return mapArrayElements(field(SERVICES), CountItem::new);
   }
 }

@@ -14,18 +14,18 @@ public final class DataActionResponse extends JsonView {
   }
 
   public String datasetName() {
-    return string("set");
+    return stringField("set");
   }
 
   public String snapshotName() {
-    return string("generation");
+    return stringField("generation");
   }
 
   public boolean dryRun() {
     return field("dryRun").asBoolean();
   }
 
-  public List<String> droppedNames() {
+  public List<String> destroyedCopyNames() {
     return stringListField("dropped");
   }
 }

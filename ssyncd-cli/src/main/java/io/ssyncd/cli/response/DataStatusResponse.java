@@ -10,20 +10,20 @@ public final class DataStatusResponse extends JsonView {
     super(json);
   }
 
-  public List<Dataset> datasets() {
-    return listOf(field("sets"), Dataset::new);
+  public List<DatasetView> datasets() {
+    return mapArrayElements(field("sets"), DatasetView::new);
   }
 
   /** A dataset and its replicas. */
-  public static final class Dataset extends JsonView {
+  public static final class DatasetView extends JsonView {
     private static final String LIVE = "live";
 
-    Dataset(JsonNode json) {
+    DatasetView(JsonNode json) {
       super(json);
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public boolean isStarted() {
@@ -31,8 +31,8 @@ public final class DataStatusResponse extends JsonView {
     }
 
     /** Returns the member on which the dataset is or was last writable. */
-    public String liveMember() {
-      return string(LIVE);
+    public String lastWritableMemberName() {
+      return stringField(LIVE);
     }
 
     public boolean isWritableOnLeader() {
@@ -40,16 +40,16 @@ public final class DataStatusResponse extends JsonView {
     }
 
     public String originDescription() {
-      return string("origin");
+      return stringField("origin");
     }
 
     /** Returns the snapshots, oldest first. */
-    public List<Generation> snapshots() {
-      return listOf(field("generations"), Generation::new);
+    public List<GenerationView> snapshots() {
+      return mapArrayElements(field("generations"), GenerationView::new);
     }
 
     public List<DatasetReplica> replicas() {
-      return listOf(field("copies"), DatasetReplica::new);
+      return mapArrayElements(field("copies"), DatasetReplica::new);
     }
 
     /** Returns the members on which replication of the dataset is failing. */
@@ -57,24 +57,24 @@ public final class DataStatusResponse extends JsonView {
       return stringListField("failing");
     }
 
-    public List<String> preservedCopies() {
+    public List<String> preservedCopyNames() {
       return stringListField("aside");
     }
   }
 
   /** One ZFS or btrfs snapshot of a replicated dataset. */
-  public static final class Generation extends JsonView {
+  public static final class GenerationView extends JsonView {
 
-    Generation(JsonNode json) {
+    GenerationView(JsonNode json) {
       super(json);
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public String takenAt() {
-      return timestamp("at");
+      return timestampField("at");
     }
   }
 
@@ -87,7 +87,7 @@ public final class DataStatusResponse extends JsonView {
     }
 
     public String member() {
-      return string("member");
+      return stringField("member");
     }
 
     public boolean reachable() {
@@ -95,11 +95,11 @@ public final class DataStatusResponse extends JsonView {
     }
 
     public String state() {
-      return string("state");
+      return stringField("state");
     }
 
     public String snapshotName() {
-      return string("holds", "-");
+      return stringField("holds", "-");
     }
 
     public boolean hasAgeSeconds() {

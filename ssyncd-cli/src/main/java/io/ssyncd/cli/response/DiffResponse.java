@@ -15,24 +15,24 @@ public final class DiffResponse extends JsonView {
     return field("index").asLong();
   }
 
-  public String result() {
-    return string("result");
+  public String comparisonResult() {
+    return stringField("result");
   }
 
-  public List<ScopeDiff> scopes() {
-    return listOf(field("scopes"), ScopeDiff::new);
+  public List<FarmOrTableDiff> diffsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), FarmOrTableDiff::new);
   }
 
   /**
    * Describes how the two members' replicated states differ, apart from differences in individual
    * records.
    */
-  public List<String> otherDifferences() {
+  public List<String> nonRecordStateDifferences() {
     return stringListField("rest");
   }
 
   public List<RecordPair> records() {
-    return listOf(field("records"), RecordPair::new);
+    return mapArrayElements(field("records"), RecordPair::new);
   }
 
   /** Returns whether more records differ than are listed. */
@@ -49,15 +49,15 @@ public final class DiffResponse extends JsonView {
   }
 
   /** The comparison of one farm, table or map. */
-  public static final class ScopeDiff extends ScopeView {
+  public static final class FarmOrTableDiff extends ScopeView {
     private static final String RECORDS = "records";
 
-    ScopeDiff(JsonNode json) {
+    FarmOrTableDiff(JsonNode json) {
       super(json);
     }
 
-    public String result() {
-      return string("result");
+    public String comparisonResult() {
+      return stringField("result");
     }
 
     public long recordCountOnFirstMember() {

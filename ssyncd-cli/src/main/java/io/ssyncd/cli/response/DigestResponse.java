@@ -17,28 +17,28 @@ public final class DigestResponse extends JsonView {
     return field("index").asLong();
   }
 
-  public String result() {
-    return string("result");
+  public String overallComparisonResult() {
+    return stringField("result");
   }
 
   /** Returns each member's digest of the entire replicated state. */
   public List<MemberDigest> members() {
-    return listOf(field("members"), MemberDigest::new);
+    return mapArrayElements(field("members"), MemberDigest::new);
   }
 
-  public List<ScopeDigests> scopes() {
-    return listOf(field("scopes"), ScopeDigests::new);
+  public List<FarmOrTableDigests> digestsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), FarmOrTableDigests::new);
   }
 
   /** The digests of one farm, table or map. */
-  public static final class ScopeDigests extends ScopeView {
+  public static final class FarmOrTableDigests extends ScopeView {
 
-    ScopeDigests(JsonNode json) {
+    FarmOrTableDigests(JsonNode json) {
       super(json);
     }
 
     public List<MemberDigest> members() {
-      return listOf(field("members"), MemberDigest::new);
+      return mapArrayElements(field("members"), MemberDigest::new);
     }
   }
 
@@ -52,12 +52,12 @@ public final class DigestResponse extends JsonView {
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     /** Returns the outcome, such as {@code equal} or {@code differs}. */
     public String comparisonResult() {
-      return string("result");
+      return stringField("result");
     }
 
     public boolean hasRecordCount() {
@@ -73,7 +73,7 @@ public final class DigestResponse extends JsonView {
     }
 
     public String digest() {
-      return string(DIGEST);
+      return stringField(DIGEST);
     }
   }
 }

@@ -16,27 +16,27 @@ public final class FileSetVersionView extends JsonView {
 
   /** Returns the version number as text, or an empty string if the number is missing. */
   public String numberText() {
-    return string(NUMBER);
+    return stringField(NUMBER);
   }
 
   public String author() {
-    return string("author");
+    return stringField("author");
   }
 
   public String publishedAt() {
-    return timestamp("at");
+    return timestampField("at");
   }
 
-  public String note() {
-    return string("note");
+  public String operatorComment() {
+    return stringField("note");
   }
 
   public String state() {
-    return string("state");
+    return stringField("state");
   }
 
   /** Returns why this version was refused or rolled back, or an empty string. */
   public String failureReason() {
-    return string("why", "");
+    return stringField("why", "");
   }
 }

@@ -15,12 +15,12 @@ public final class FilesDiffResponse extends JsonView {
    * Returns the member name or version number with which the local files were compared, or an empty
    * string if no version has been published.
    */
-  public String comparedWith() {
-    return string("against");
+  public String baselineMemberOrVersion() {
+    return stringField("against");
   }
 
   public List<FileDiff> files() {
-    return listOf(field("files"), FileDiff::new);
+    return mapArrayElements(field("files"), FileDiff::new);
   }
 
   /** Returns how many differing files were omitted from the response. */
@@ -34,7 +34,7 @@ public final class FilesDiffResponse extends JsonView {
 
   /** Returns a description of the local files that this host cannot replicate. */
   public String unreplicatedFilesText() {
-    return string(WITHHELD);
+    return stringField(WITHHELD);
   }
 
   /** The difference in one file. */
@@ -45,11 +45,11 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     public String path() {
-      return string("path");
+      return stringField("path");
     }
 
     public String changeType() {
-      return string("change");
+      return stringField("change");
     }
 
     /** Returns the attributes that differ, such as {@code content}. */
@@ -62,8 +62,8 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /** Returns why the content is not shown, or an empty string. */
-    public String contentHiddenReason() {
-      return string("hidden", "");
+    public String reasonForHidingContent() {
+      return stringField("hidden", "");
     }
 
     /**

@@ -15,11 +15,11 @@ public final class FilesDismissResponse extends JsonView {
   }
 
   public String fileSetName() {
-    return string("set");
+    return stringField("set");
   }
 
   public List<MemberDismissResult> members() {
-    return listOf(field("members"), MemberDismissResult::new);
+    return mapArrayElements(field("members"), MemberDismissResult::new);
   }
 
   /**
@@ -34,7 +34,7 @@ public final class FilesDismissResponse extends JsonView {
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public int conflictCopyCount() {
@@ -46,7 +46,7 @@ public final class FilesDismissResponse extends JsonView {
     }
 
     public String error() {
-      return string(ERROR);
+      return stringField(ERROR);
     }
   }
 }

@@ -16,6 +16,6 @@ public final class FilesHistoryResponse extends JsonView {
   }
 
   public List<FileSetVersionView> versions() {
-    return listOf(field("versions"), FileSetVersionView::new);
+    return mapArrayElements(field("versions"), FileSetVersionView::new);
   }
 }

@@ -10,11 +10,11 @@ public final class FilesPublishResponse extends JsonView {
   }
 
   public String fileSetName() {
-    return string("set");
+    return stringField("set");
   }
 
   public String result() {
-    return string("result");
+    return stringField("result");
   }
 
   public long versionNumber() {
@@ -28,6 +28,6 @@ public final class FilesPublishResponse extends JsonView {
 
   /** Returns why the new version was refused or rolled back, or an empty string. */
   public String failureReason() {
-    return string("why", "");
+    return stringField("why", "");
   }
 }

@@ -10,25 +10,25 @@ public final class FilesStatusResponse extends JsonView {
     super(json);
   }
 
-  public List<FileSetStatus> fileSets() {
-    return listOf(field("sets"), FileSetStatus::new);
+  public List<FileSetStatusView> fileSets() {
+    return mapArrayElements(field("sets"), FileSetStatusView::new);
   }
 
   /** The state of one file set on all members. */
-  public static final class FileSetStatus extends JsonView {
+  public static final class FileSetStatusView extends JsonView {
     private static final String CURRENT = "current";
     private static final String PENDING_VERSION = "coming";
 
-    FileSetStatus(JsonNode json) {
+    FileSetStatusView(JsonNode json) {
       super(json);
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public String path() {
-      return string("path");
+      return stringField("path");
     }
 
     public boolean isEqualOnAllMembers() {
@@ -52,20 +52,20 @@ public final class FilesStatusResponse extends JsonView {
       return new FileSetVersionView(field(PENDING_VERSION));
     }
 
-    public List<MemberFiles> members() {
-      return listOf(field("members"), MemberFiles::new);
+    public List<MemberFileSetView> members() {
+      return mapArrayElements(field("members"), MemberFileSetView::new);
     }
   }
 
   /** The files of one file set on one member. */
-  public static final class MemberFiles extends JsonView {
+  public static final class MemberFileSetView extends JsonView {
 
-    MemberFiles(JsonNode json) {
+    MemberFileSetView(JsonNode json) {
       super(json);
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public boolean reachable() {
@@ -82,16 +82,16 @@ public final class FilesStatusResponse extends JsonView {
     }
 
     public String digest() {
-      return string("digest", "-");
+      return stringField("digest", "-");
     }
 
     public String lastScannedAt() {
-      return timestamp("readAt");
+      return timestampField("readAt");
     }
 
     /** Returns the problem that the member reports, or an empty string. */
     public String problem() {
-      return string("text");
+      return stringField("text");
     }
   }
 }

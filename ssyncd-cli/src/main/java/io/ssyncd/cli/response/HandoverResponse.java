@@ -16,10 +16,10 @@ public final class HandoverResponse extends JsonView {
   }
 
   public String successor() {
-    return string(SUCCESSOR, "");
+    return stringField(SUCCESSOR, "");
   }
 
-  public boolean wasForcedDespiteRefusal() {
+  public boolean requiredForceOption() {
     return json().hasNonNull(FORCED);
   }
 
@@ -27,7 +27,7 @@ public final class HandoverResponse extends JsonView {
    * Returns the reason for which the daemon would have refused the command without {@code --force}.
    */
   public String refusalReasonIgnoredByForce() {
-    return string(FORCED);
+    return stringField(FORCED);
   }
 
   /** Returns the process ID of a daemon that is exiting. */

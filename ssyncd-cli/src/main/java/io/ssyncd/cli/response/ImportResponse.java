@@ -15,7 +15,7 @@ public final class ImportResponse extends JsonView {
   }
 
   public String legacyMasterAddress() {
-    return string("master");
+    return stringField("master");
   }
 
   public boolean connected() {
@@ -41,22 +41,22 @@ public final class ImportResponse extends JsonView {
     return field("clearsIgnored").asLong();
   }
 
-  public List<CountItem> scopes() {
-    return listOf(field("scopes"), CountItem::new);
+  public List<CountItem> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), CountItem::new);
   }
 
   public List<String> notes() {
     return stringListField("notes");
   }
 
-  public KindCounts countsFor(String kind) {
-    return new KindCounts(field(kind));
+  public MessageOutcomeCounts countsFor(String kind) {
+    return new MessageOutcomeCounts(field(kind));
   }
 
   /** Counts the legacy master's messages for one record kind by their outcome. */
-  public static final class KindCounts extends JsonView {
+  public static final class MessageOutcomeCounts extends JsonView {
 
-    KindCounts(JsonNode json) {
+    MessageOutcomeCounts(JsonNode json) {
       super(json);
     }
 
@@ -80,12 +80,12 @@ public final class ImportResponse extends JsonView {
      * Returns how many of the legacy master's messages the import skipped because they only updated
      * a record's last-used time.
      */
-    public long skippedRefreshes() {
+    public long skippedTimestampUpdateCount() {
       return field("thinned").asLong();
     }
 
     /** Returns how many messages were ignored because the cluster already had a newer record. */
-    public long outdatedMessages() {
+    public long outdatedMessageCount() {
       return field("older").asLong();
     }
 
@@ -116,7 +116,7 @@ public final class ImportResponse extends JsonView {
 
     /** Returns the number of refused messages by reason. */
     public Map<String, Long> refusedByReason() {
-      return countsOf(field("refused"));
+      return toCountsByFieldName(field("refused"));
     }
   }
 }

@@ -32,38 +32,38 @@ abstract class JsonView {
    * Returns the named field as text. A missing field gives an empty string, and a JSON null gives
    * the string "null".
    */
-  final String string(String name) {
+  final String stringField(String name) {
     return field(name).asText();
   }
 
   /** Returns the named field as text, or {@code fallback} if the field is missing or null. */
-  final String string(String name, String fallback) {
+  final String stringField(String name, String fallback) {
     return field(name).asText(fallback);
   }
 
   /** Returns an ISO-8601 instant, or a dash if the field is missing or null. */
-  final String timestamp(String name) {
-    return string(name, "-");
+  final String timestampField(String name) {
+    return stringField(name, "-");
   }
 
-  final OptionalLong optionalLong(String name) {
+  final OptionalLong optionalLongField(String name) {
     JsonNode value = field(name);
     return value.isNumber() ? OptionalLong.of(value.asLong()) : OptionalLong.empty();
   }
 
   final List<String> stringListField(String name) {
-    return listOf(field(name), JsonNode::asText);
+    return mapArrayElements(field(name), JsonNode::asText);
   }
 
   final List<Long> longListField(String name) {
-    return listOf(field(name), JsonNode::asLong);
+    return mapArrayElements(field(name), JsonNode::asLong);
   }
 
   /**
    * Returns the entries of the JSON object in the named field, with their values as text, in
    * document order.
    */
-  final Map<String, String> stringMap(String name) {
+  final Map<String, String> stringMapField(String name) {
     Map<String, String> values = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> entry : field(name).properties()) {
       values.put(entry.getKey(), entry.getValue().asText());
@@ -75,7 +75,7 @@ abstract class JsonView {
    * Converts a JSON object whose values are counts into a map from field name to count, in document
    * order.
    */
-  static Map<String, Long> countsOf(JsonNode object) {
+  static Map<String, Long> toCountsByFieldName(JsonNode object) {
     Map<String, Long> counts = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> entry : object.properties()) {
       counts.put(entry.getKey(), entry.getValue().asLong());
@@ -83,7 +83,7 @@ abstract class JsonView {
     return counts;
   }
 
-  static <T> List<T> listOf(JsonNode array, Function<JsonNode, T> view) {
+  static <T> List<T> mapArrayElements(JsonNode array, Function<JsonNode, T> view) {
     List<T> elements = new ArrayList<>(array.size());
     for (JsonNode element : array) {
       elements.add(view.apply(element));

@@ -14,19 +14,19 @@ public final class MemberView extends JsonView {
   }
 
   public String name() {
-    return string("name");
+    return stringField("name");
   }
 
   public String address() {
-    return string("address");
+    return stringField("address");
   }
 
   public String role() {
-    return string("role", "-");
+    return stringField("role", "-");
   }
 
   public String state() {
-    return string("state", "-");
+    return stringField("state", "-");
   }
 
   public boolean reachable() {
@@ -50,20 +50,20 @@ public final class MemberView extends JsonView {
   }
 
   public OptionalLong appliedIndex() {
-    return optionalLong("appliedIndex");
+    return optionalLongField("appliedIndex");
   }
 
   public OptionalLong lagEntries() {
-    return optionalLong("lagEntries");
+    return optionalLongField("lagEntries");
   }
 
   public OptionalLong lagMs() {
-    return optionalLong("lagMs");
+    return optionalLongField("lagMs");
   }
 
   /** Returns the milliseconds since the responding daemon last had contact with this member. */
-  public OptionalLong lastContactMs() {
-    return optionalLong("lastContactMs");
+  public OptionalLong millisSinceLastContact() {
+    return optionalLongField("lastContactMs");
   }
 
   /**
@@ -74,8 +74,8 @@ public final class MemberView extends JsonView {
     return json().has(READINESS);
   }
 
-  public Readiness readiness() {
-    return new Readiness(field(READINESS));
+  public ReadinessView readiness() {
+    return new ReadinessView(field(READINESS));
   }
 
   /** Returns how far the member's clock is ahead of the responding host's. */
@@ -87,14 +87,14 @@ public final class MemberView extends JsonView {
   /**
    * A member's report of whether it could take over after a failover without delay or data loss.
    */
-  public static final class Readiness extends JsonView {
+  public static final class ReadinessView extends JsonView {
 
-    Readiness(JsonNode json) {
+    ReadinessView(JsonNode json) {
       super(json);
     }
 
     public String state() {
-      return string("state");
+      return stringField("state");
     }
 
     /** Returns false if the member runs a release that does not report readiness. */
@@ -103,7 +103,7 @@ public final class MemberView extends JsonView {
     }
 
     public List<ComponentReadiness> components() {
-      return listOf(field("subjects"), ComponentReadiness::new);
+      return mapArrayElements(field("subjects"), ComponentReadiness::new);
     }
   }
 
@@ -115,11 +115,11 @@ public final class MemberView extends JsonView {
     }
 
     public String componentName() {
-      return string("subject");
+      return stringField("subject");
     }
 
     public String reason() {
-      return string("reason");
+      return stringField("reason");
     }
 
     /** Returns whether the operator's configuration deliberately causes this readiness problem. */
@@ -132,7 +132,7 @@ public final class MemberView extends JsonView {
      * The default is {@code none}.
      */
     public String impact() {
-      return string("impact", "none");
+      return stringField("impact", "none");
     }
   }
 }

@@ -11,6 +11,6 @@ public final class ModeResponse extends JsonView {
 
   /** Returns {@code master} or {@code backup}. */
   public String mode() {
-    return string("mode");
+    return stringField("mode");
   }
 }

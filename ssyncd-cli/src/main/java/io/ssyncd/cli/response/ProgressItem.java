@@ -10,6 +10,6 @@ public final class ProgressItem extends JsonView {
   }
 
   public String step() {
-    return string("step");
+    return stringField("step");
   }
 }

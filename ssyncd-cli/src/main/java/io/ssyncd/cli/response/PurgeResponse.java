@@ -11,11 +11,11 @@ public final class PurgeResponse extends JsonView {
   }
 
   public String result() {
-    return string("result");
+    return stringField("result");
   }
 
-  public List<ScopeCount> scopes() {
-    return listOf(field("scopes"), ScopeCount::new);
+  public List<ScopeCount> purgedCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 
   public ErasureProgress erasureProgress() {

@@ -17,7 +17,7 @@ public final class RecordChangeView extends RecordView {
 
   /** Returns {@code put}, {@code delete}, {@code clear} or {@code restored}. */
   public String op() {
-    return string(OP);
+    return stringField(OP);
   }
 
   /** Returns the log index of the change. */
@@ -27,10 +27,10 @@ public final class RecordChangeView extends RecordView {
 
   /** Returns the log index as text, which is empty if the index is missing. */
   public String indexText() {
-    return string(INDEX);
+    return stringField(INDEX);
   }
 
   public String changedAt() {
-    return timestamp("at");
+    return timestampField("at");
   }
 }

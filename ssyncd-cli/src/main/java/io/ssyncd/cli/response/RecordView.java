@@ -43,7 +43,7 @@ public class RecordView extends ScopeView {
   }
 
   public String key() {
-    return string(KEY);
+    return stringField(KEY);
   }
 
   public boolean hasKeyAlias() {
@@ -52,7 +52,7 @@ public class RecordView extends ScopeView {
 
   /** Returns the alias that is shown in place of a secret session key. */
   public String keyAlias() {
-    return string(NAME);
+    return stringField(NAME);
   }
 
   /**
@@ -60,7 +60,7 @@ public class RecordView extends ScopeView {
    * xt_recent entries, returns the client address.
    */
   public String address() {
-    return string("address");
+    return stringField("address");
   }
 
   public boolean hasListener() {
@@ -92,7 +92,7 @@ public class RecordView extends ScopeView {
   }
 
   public String serviceName() {
-    return string(SERVICE_NAME);
+    return stringField(SERVICE_NAME);
   }
 
   /** Returns whether this host's Pound has the service. The default is true. */
@@ -127,7 +127,7 @@ public class RecordView extends ScopeView {
 
   /** Returns the value of an nftables element, such as a packet mark. */
   public String nftElementValue() {
-    return string(DATA);
+    return stringField(DATA);
   }
 
   /** Returns when a session was last used, in milliseconds since 1970. */
@@ -158,7 +158,7 @@ public class RecordView extends ScopeView {
 
   /** Returns the record's value as text that the daemon has formatted for display. */
   public String formattedValue() {
-    return string(TEXT);
+    return stringField(TEXT);
   }
 
   /**

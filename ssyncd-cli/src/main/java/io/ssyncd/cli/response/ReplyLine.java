@@ -18,7 +18,7 @@ public final class ReplyLine extends JsonView {
   }
 
   public String error() {
-    return string(ERROR);
+    return stringField(ERROR);
   }
 
   /** Returns the streamed item, or null if this line ends the reply. */
@@ -33,7 +33,7 @@ public final class ReplyLine extends JsonView {
         : JsonNodeFactory.instance.objectNode();
   }
 
-  public int exitCodeOr(int fallback) {
+  public int exitCodeOrDefault(int fallback) {
     return field("exit").asInt(fallback);
   }
 }

@@ -15,7 +15,7 @@ public class ScopeView extends JsonView {
 
   /** Returns the record kind, such as {@code http}. */
   public String kind() {
-    return string("kind");
+    return stringField("kind");
   }
 
   public boolean hasScope() {
@@ -24,6 +24,6 @@ public class ScopeView extends JsonView {
 
   /** Returns the name of the farm, table or map. */
   public String scope() {
-    return string(SCOPE);
+    return stringField(SCOPE);
   }
 }

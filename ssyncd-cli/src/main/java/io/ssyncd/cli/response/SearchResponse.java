@@ -18,7 +18,7 @@ public final class SearchResponse extends JsonView {
    * Returns whether the search skipped secret session keys, such as passwords, because the user may
    * not see them.
    */
-  public boolean secretsSkipped() {
+  public boolean wereSecretKeysSkipped() {
     return field("secretsSkipped").asBoolean();
   }
 
@@ -32,11 +32,11 @@ public final class SearchResponse extends JsonView {
   }
 
   public List<Match> matches() {
-    return listOf(field("matches"), Match::new);
+    return mapArrayElements(field("matches"), Match::new);
   }
 
-  public List<RecordHistory> records() {
-    return listOf(field("records"), RecordHistory::new);
+  public List<RecordHistoryView> records() {
+    return mapArrayElements(field("records"), RecordHistoryView::new);
   }
 
   /** The first and last index of the Raft log that was searched. */
@@ -63,12 +63,12 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns the Raft log entry that assigned the client to its current backend. */
-    public LogPosition assignedAt() {
+    public LogPosition backendAssignmentLogPosition() {
       return new LogPosition(field("since"));
     }
 
     /** Returns the Raft log entry that last updated the record. */
-    public LogPosition lastUpdatedAt() {
+    public LogPosition lastUpdateLogPosition() {
       return new LogPosition(field("latest"));
     }
   }
@@ -93,7 +93,7 @@ public final class SearchResponse extends JsonView {
     }
 
     public String time() {
-      return timestamp("at");
+      return timestampField("at");
     }
 
     /**
@@ -107,9 +107,9 @@ public final class SearchResponse extends JsonView {
   }
 
   /** One record and the list of its past changes, as shown by {@code ssyncdctl history}. */
-  public static final class RecordHistory extends RecordView {
+  public static final class RecordHistoryView extends RecordView {
 
-    RecordHistory(JsonNode json) {
+    RecordHistoryView(JsonNode json) {
       super(json);
     }
 
@@ -119,7 +119,7 @@ public final class SearchResponse extends JsonView {
     }
 
     public List<RecordChangeView> changes() {
-      return listOf(field("changes"), RecordChangeView::new);
+      return mapArrayElements(field("changes"), RecordChangeView::new);
     }
 
     /** Returns whether the record still exists. */

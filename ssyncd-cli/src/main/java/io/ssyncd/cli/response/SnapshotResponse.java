@@ -11,12 +11,12 @@ public final class SnapshotResponse extends JsonView {
     super(json);
   }
 
-  public String cluster() {
-    return string("cluster");
+  public String clusterName() {
+    return stringField("cluster");
   }
 
-  public String member() {
-    return string("member");
+  public String memberName() {
+    return stringField("member");
   }
 
   public long logIndex() {
@@ -24,18 +24,18 @@ public final class SnapshotResponse extends JsonView {
   }
 
   public String savedAt() {
-    return timestamp("savedAt");
+    return timestampField("savedAt");
   }
 
-  public List<ScopeCount> scopes() {
-    return listOf(field("scopes"), ScopeCount::new);
+  public List<ScopeCount> recordCountsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 
   /**
    * Returns how many of the cluster's records {@code snapshot restore} left in place, because they
    * are newer than the snapshot file.
    */
-  public long newerRecordsKept() {
+  public long keptNewerRecordCount() {
     return field("kept").asLong();
   }
 
@@ -43,7 +43,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns whether {@code snapshot abandon} found and discarded the partial data of an interrupted
    * restore.
    */
-  public boolean wasRestoreDiscarded() {
+  public boolean wasInterruptedRestoreDiscarded() {
     return field("abandoned").asBoolean();
   }
 

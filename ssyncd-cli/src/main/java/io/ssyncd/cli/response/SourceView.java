@@ -33,7 +33,7 @@ public final class SourceView extends ScopeView {
   }
 
   public OptionalLong eventCount() {
-    return optionalLong("events");
+    return optionalLongField("events");
   }
 
   /**
@@ -41,12 +41,12 @@ public final class SourceView extends ScopeView {
    * member became leader. A setting such as {@code http.adopt} decides whether such records are
    * replicated.
    */
-  public long unreplicatedPreexistingSessions() {
+  public long excludedPreexistingRecordCount() {
     return field("notAdopted").asLong();
   }
 
   /** Returns an empty view, for a farm, table or map from which this member reads no changes. */
-  public static SourceView absent() {
+  public static SourceView emptyView() {
     return new SourceView(MissingNode.getInstance());
   }
 

@@ -10,7 +10,7 @@ public final class StartStopResponse extends JsonView {
   }
 
   /** Returns whether no replication of the requested record kind was running before the request. */
-  public boolean wasStoppedBefore() {
+  public boolean wasReplicationStoppedBeforeRequest() {
     return field("first").asBoolean();
   }
 }

@@ -2,8 +2,8 @@ package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.ssyncd.cli.response.DataStatusResponse.Dataset;
-import io.ssyncd.cli.response.WriteResponse.ScopeReport;
+import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
+import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,14 +17,14 @@ public final class StatusResponse extends ClusterView {
   }
 
   public String role() {
-    return string("role");
+    return stringField("role");
   }
 
   public String stateSince() {
-    return timestamp("stateSince");
+    return timestampField("stateSince");
   }
 
-  public long epoch() {
+  public long leaderEpoch() {
     return field("epoch").asLong();
   }
 
@@ -36,24 +36,24 @@ public final class StatusResponse extends ClusterView {
     return field("inSync").asBoolean();
   }
 
-  public Keepalived keepalived() {
-    return new Keepalived(field("keepalived"));
+  public KeepalivedStatus keepalived() {
+    return new KeepalivedStatus(field("keepalived"));
   }
 
   public List<SourceView> sources() {
-    return listOf(field("sources"), SourceView::new);
+    return mapArrayElements(field("sources"), SourceView::new);
   }
 
-  public List<Sink> sinks() {
-    return listOf(field(SINKS), Sink::new);
+  public List<LocalWriteStatus> sinks() {
+    return mapArrayElements(field(SINKS), LocalWriteStatus::new);
   }
 
   public List<FileSetSummary> fileSetSummaries() {
-    return listOf(field("files"), FileSetSummary::new);
+    return mapArrayElements(field("files"), FileSetSummary::new);
   }
 
-  public List<Dataset> datasets() {
-    return listOf(field("data"), Dataset::new);
+  public List<DatasetView> datasets() {
+    return mapArrayElements(field("data"), DatasetView::new);
   }
 
   /** Returns the members that have not been upgraded yet. */
@@ -67,28 +67,28 @@ public final class StatusResponse extends ClusterView {
    *
    * @param index the position of the farm or group of tables in {@link #sources}
    */
-  public Sink sinkForSourceAt(int index) {
-    return new Sink(field(SINKS).path(index));
+  public LocalWriteStatus sinkStatusAtSourceIndex(int index) {
+    return new LocalWriteStatus(field(SINKS).path(index));
   }
 
-  public List<StandbySync> standbySyncs() {
-    return listOf(field("materialise").path(SINKS), StandbySync::new);
+  public List<StandbySyncStatus> standbySyncStatuses() {
+    return mapArrayElements(field("materialise").path(SINKS), StandbySyncStatus::new);
   }
 
   /** Returns the number of replicated records by kind, then by farm, table or map. */
   public Map<String, Map<String, Long>> recordCounts() {
     Map<String, Map<String, Long>> counts = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> kind : field("sessions").properties()) {
-      counts.put(kind.getKey(), countsOf(kind.getValue()));
+      counts.put(kind.getKey(), toCountsByFieldName(kind.getValue()));
     }
     return counts;
   }
 
   /** The state of keepalived and of the VIP on the responding host. */
-  public static final class Keepalived extends JsonView {
+  public static final class KeepalivedStatus extends JsonView {
     private static final String TRACK = "track";
 
-    Keepalived(JsonNode json) {
+    KeepalivedStatus(JsonNode json) {
       super(json);
     }
 
@@ -97,7 +97,7 @@ public final class StatusResponse extends ClusterView {
      * default is {@code unwatched}, which means that the daemon monitors no VIP.
      */
     public String vipLocation() {
-      return string("vip", "unwatched");
+      return stringField("vip", "unwatched");
     }
 
     public boolean hasTrackValue() {
@@ -109,34 +109,34 @@ public final class StatusResponse extends ClusterView {
       return field(TRACK).asInt();
     }
 
-    public String trackValueReason() {
-      return string("trackWhy");
+    public String reasonForTrackFileValue() {
+      return stringField("trackWhy");
     }
 
     /** Returns the state of each VRRP instance by name. */
     public Map<String, String> vrrpInstanceStates() {
-      return stringMap("instances");
+      return stringMapField("instances");
     }
   }
 
   /** The status of writing replicated records into the local Pound or kernel. */
-  public static final class Sink extends ScopeView {
+  public static final class LocalWriteStatus extends ScopeView {
     private static final String LAST_ERROR = "lastError";
 
-    Sink(JsonNode json) {
+    LocalWriteStatus(JsonNode json) {
       super(json);
     }
 
     public String state() {
-      return string("state");
+      return stringField("state");
     }
 
     public String stateSince() {
-      return timestamp("stateSince");
+      return timestampField("stateSince");
     }
 
-    public String lastWrite() {
-      return timestamp("lastWrite");
+    public String lastWriteTime() {
+      return timestampField("lastWrite");
     }
 
     public boolean hasLastError() {
@@ -144,16 +144,16 @@ public final class StatusResponse extends ClusterView {
     }
 
     public String lastError() {
-      return string(LAST_ERROR);
+      return stringField(LAST_ERROR);
     }
 
-    public List<ScopeReport> lastReport() {
-      return listOf(field("lastReport"), ScopeReport::new);
+    public List<ScopeReportView> lastWriteReports() {
+      return mapArrayElements(field("lastReport"), ScopeReportView::new);
     }
 
     /** Returns an empty view, for a farm, table or map that has no write status on this member. */
-    public static Sink absent() {
-      return new Sink(MissingNode.getInstance());
+    public static LocalWriteStatus emptyView() {
+      return new LocalWriteStatus(MissingNode.getInstance());
     }
   }
 
@@ -161,10 +161,10 @@ public final class StatusResponse extends ClusterView {
    * The status of a follower's continuous writes into its local Pound or kernel, for one farm, all
    * xt_recent tables or all nftables maps.
    */
-  public static final class StandbySync extends ScopeView {
+  public static final class StandbySyncStatus extends ScopeView {
     private static final String PAUSED = "paused";
 
-    StandbySync(JsonNode json) {
+    StandbySyncStatus(JsonNode json) {
       super(json);
     }
 
@@ -173,7 +173,7 @@ public final class StatusResponse extends ClusterView {
     }
 
     public String pauseReason() {
-      return string(PAUSED);
+      return stringField(PAUSED);
     }
 
     public long lagEntries() {
@@ -189,7 +189,7 @@ public final class StatusResponse extends ClusterView {
     }
 
     public String name() {
-      return string("name");
+      return stringField("name");
     }
 
     public boolean isEqualOnAllMembers() {

@@ -14,11 +14,11 @@ public final class SupportResult extends JsonView {
   }
 
   public String file() {
-    return string("file");
+    return stringField("file");
   }
 
   /** Returns the error message for each archive entry that could not be collected. */
   public Map<String, String> failedEntries() {
-    return stringMap("missing");
+    return stringMapField("missing");
   }
 }

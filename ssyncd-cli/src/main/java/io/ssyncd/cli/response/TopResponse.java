@@ -14,23 +14,23 @@ public final class TopResponse extends ClusterView {
   }
 
   public String time() {
-    return timestamp("at");
+    return timestampField("at");
   }
 
   public long totalRecordChanges() {
     return field("changes").asLong();
   }
 
-  public List<SourceView> feeds() {
-    return listOf(field("feeds"), SourceView::new);
+  public List<SourceView> sourceStatuses() {
+    return mapArrayElements(field("feeds"), SourceView::new);
   }
 
   public List<ScopeCount> recordCountsByScope() {
-    return listOf(field("scopes"), ScopeCount::new);
+    return mapArrayElements(field("scopes"), ScopeCount::new);
   }
 
-  public List<BackendCount> backends() {
-    return listOf(field("backends"), BackendCount::new);
+  public List<RecordCountPerBackend> backends() {
+    return mapArrayElements(field("backends"), RecordCountPerBackend::new);
   }
 
   /** Returns how many backends the daemon omitted from the response. */
@@ -38,14 +38,14 @@ public final class TopResponse extends ClusterView {
     return field("moreBackends").asLong();
   }
 
-  public List<LeaderChange> failovers() {
-    return listOf(field("failovers"), LeaderChange::new);
+  public List<LeaderChangeView> failovers() {
+    return mapArrayElements(field("failovers"), LeaderChangeView::new);
   }
 
   /** The number of records that point to one backend or packet mark. */
-  public static final class BackendCount extends RecordView {
+  public static final class RecordCountPerBackend extends RecordView {
 
-    BackendCount(JsonNode json) {
+    RecordCountPerBackend(JsonNode json) {
       super(json);
     }
 
@@ -55,16 +55,16 @@ public final class TopResponse extends ClusterView {
   }
 
   /** A past change of the leader. */
-  public static final class LeaderChange extends JsonView {
+  public static final class LeaderChangeView extends JsonView {
     private static final String FROM = "from";
     private static final String INGESTING_MS = "ingestingMs";
 
-    LeaderChange(JsonNode json) {
+    LeaderChangeView(JsonNode json) {
       super(json);
     }
 
     public String time() {
-      return timestamp("at");
+      return timestampField("at");
     }
 
     public boolean hasPreviousLeader() {
@@ -72,14 +72,14 @@ public final class TopResponse extends ClusterView {
     }
 
     public String previousLeader() {
-      return string(FROM);
+      return stringField(FROM);
     }
 
     public String newLeader() {
-      return string("to");
+      return stringField("to");
     }
 
-    public long leaderlessMs() {
+    public long millisWithoutLeader() {
       return field("leaderlessMs").asLong();
     }
 

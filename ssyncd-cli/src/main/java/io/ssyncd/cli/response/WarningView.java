@@ -11,7 +11,7 @@ public final class WarningView extends JsonView {
   }
 
   public String code() {
-    return string("code");
+    return stringField("code");
   }
 
   /**
@@ -19,14 +19,14 @@ public final class WarningView extends JsonView {
    * text, and no structured fields.
    */
   public Warning toWarning() {
-    return new Warning(code(), string("text"), stringMap("fields"));
+    return new Warning(code(), stringField("text"), stringMapField("fields"));
   }
 
   /**
    * Returns the daemon's advice on how to resolve the warning, or {@code fallback} if there is
    * none, as with release 1.0.0.
    */
-  public String adviceOr(String fallback) {
-    return string("advice", fallback);
+  public String adviceOrDefault(String fallback) {
+    return stringField("advice", fallback);
   }
 }

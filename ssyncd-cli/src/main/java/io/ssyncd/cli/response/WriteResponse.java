@@ -16,7 +16,7 @@ public final class WriteResponse extends JsonView {
   }
 
   public String result() {
-    return string("result");
+    return stringField("result");
   }
 
   public boolean dryRun() {
@@ -43,12 +43,12 @@ public final class WriteResponse extends JsonView {
    * Returns the milliseconds since this member's copy of the replicated state was last known to be
    * up to date.
    */
-  public long stateAgeMs() {
+  public long millisSinceReplicaWasCurrent() {
     return field("stateAgeMs").asLong();
   }
 
-  public List<ScopeReport> scopes() {
-    return listOf(field("scopes"), ScopeReport::new);
+  public List<ScopeReportView> reportsPerFarmOrTable() {
+    return mapArrayElements(field("scopes"), ScopeReportView::new);
   }
 
   public List<String> notes() {
@@ -61,45 +61,45 @@ public final class WriteResponse extends JsonView {
 
   /** Returns the number of errors of each record kind. A 1.0.0 daemon sends none. */
   public Map<String, Long> errorsByKind() {
-    return countsOf(field("errorsByKind"));
+    return toCountsByFieldName(field("errorsByKind"));
   }
 
   /** The outcome of a write to one farm, table or map. */
-  public static final class ScopeReport extends ScopeView {
+  public static final class ScopeReportView extends ScopeView {
 
-    ScopeReport(JsonNode json) {
+    ScopeReportView(JsonNode json) {
       super(json);
     }
 
     public OptionalLong appliedRecordCount() {
-      return optionalLong("applied");
+      return optionalLongField("applied");
     }
 
     public OptionalLong unchangedRecordCount() {
-      return optionalLong("unchanged");
+      return optionalLongField("unchanged");
     }
 
     public OptionalLong removedRecordCount() {
-      return optionalLong("removed");
+      return optionalLongField("removed");
     }
 
     public OptionalLong refusedRecordCount() {
-      return optionalLong("refused");
+      return optionalLongField("refused");
     }
 
     /** Returns how many records failed verification. */
     public OptionalLong failedVerificationCount() {
-      return optionalLong("mismatched");
+      return optionalLongField("mismatched");
     }
 
     /** Returns how many records exist only on this host. */
-    public OptionalLong localOnlyCount() {
-      return optionalLong("extra");
+    public OptionalLong localOnlyRecordCount() {
+      return optionalLongField("extra");
     }
 
     /** Returns the number of refused or skipped records by reason. */
     public Map<String, Long> refusalCountsByReason() {
-      return countsOf(field("reasons"));
+      return toCountsByFieldName(field("reasons"));
     }
 
     public List<String> examples() {

@@ -34,7 +34,7 @@ public final class DurationArgument implements ITypeConverter<Duration> {
    * Parses a record age. The unit (s, m, h or d) is mandatory, because a forgotten unit would purge
    * more records than intended.
    */
-  public static final class Age implements ITypeConverter<Duration> {
+  public static final class RecordAgeConverter implements ITypeConverter<Duration> {
     private static final Pattern WITH_UNIT = Pattern.compile("[0-9]+[smhd]");
 
     @Override

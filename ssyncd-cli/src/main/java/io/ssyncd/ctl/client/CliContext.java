@@ -111,7 +111,7 @@ public final class CliContext {
    *
    * @param activity the label of the progress line
    */
-  public DaemonResponse sendLongRunning(ObjectNode request, String activity)
+  public DaemonResponse sendLongRunningRequest(ObjectNode request, String activity)
       throws ControlException {
     try (TerminalProgressLine unused = startProgress(activity)) {
       return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, item -> {});
@@ -184,7 +184,7 @@ public final class CliContext {
   }
 
   /** Prints like the legacy C++ ssyncdctl, which adds a newline to every non-empty response. */
-  public void printLegacy(String text) {
+  public void printInLegacyFormat(String text) {
     if (!text.isEmpty()) {
       printLatin1(text + "\n");
     }
@@ -194,11 +194,11 @@ public final class CliContext {
    * Prints {@code terminalText} on a terminal. Otherwise prints the wording of the legacy C++
    * ssyncdctl, which existing scripts expect.
    */
-  public void printLegacyOrPlain(String legacy, String terminalText) {
+  public void printTerminalOrLegacyText(String legacy, String terminalText) {
     if (isInteractive()) {
       printUtf8(terminalText + "\n");
     } else {
-      printLegacy(legacy);
+      printInLegacyFormat(legacy);
     }
   }
 
@@ -220,7 +220,7 @@ public final class CliContext {
 
   /** Prints a warning if the daemon excluded secret session keys from a search. */
   public void warnIfSecretsSkipped(JsonNode result) {
-    if (new SearchResponse(result).secretsSkipped()) {
+    if (new SearchResponse(result).wereSecretKeysSkipped()) {
       err.println(
           "ssyncdctl: Secret session keys were not searched. Only root and the group in"
               + " control.secrets may search them.\n"

@@ -79,7 +79,7 @@ public final class ControlClient {
       try {
         return sendRequestOnce(socket, request, idleTimeout, body, items);
       } catch (ControlException e) {
-        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.pauseIfDaemonIsStarting()) {
+        if (!e.code().equals(ControlException.NOT_RUNNING) || !starting.sleepIfDaemonIsStarting()) {
           throw e;
         }
       }
@@ -93,7 +93,7 @@ public final class ControlClient {
       @Nullable Path body,
       ItemListener items)
       throws ControlException {
-    try (SocketChannel channel = open();
+    try (SocketChannel channel = openUnixSocketChannel();
         IdleTimeout idleTimer = new IdleTimeout(channel, idleTimeout)) {
       try {
         connect(channel, socket);
@@ -149,7 +149,7 @@ public final class ControlClient {
     to.shutdownOutput();
   }
 
-  private static SocketChannel open() throws IOException {
+  private static SocketChannel openUnixSocketChannel() throws IOException {
     return SocketChannel.open(StandardProtocolFamily.UNIX);
   }
 
@@ -164,10 +164,10 @@ public final class ControlClient {
         items.onItem(item);
       } else if (reply.hasError()) {
         throw new ControlException(
-            reply.exitCodeOr(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
+            reply.exitCodeOrDefault(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
       } else {
 
-        return new DaemonResponse(reply.exitCodeOr(ExitCode.INTERNAL), reply.result());
+        return new DaemonResponse(reply.exitCodeOrDefault(ExitCode.INTERNAL), reply.result());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");

@@ -46,7 +46,7 @@ public final class DaemonStartupWait {
    * Sleeps briefly and returns true if a daemon is starting. Returns false if no daemon is starting
    * or the deadline has passed.
    */
-  public boolean pauseIfDaemonIsStarting() {
+  public boolean sleepIfDaemonIsStarting() {
     if (System.nanoTime() - deadlineNanos >= 0 || !isAnyDaemonStarting()) {
       return false;
     }

@@ -87,7 +87,7 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.wasForcedDespiteRefusal()) {
+    if (handover.requiredForceOption()) {
       context.err().println(TerminalEscaper.escape(handover.refusalReasonIgnoredByForce()));
     }
     return response.exitCode();

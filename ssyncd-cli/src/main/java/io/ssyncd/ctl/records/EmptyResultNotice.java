@@ -32,7 +32,7 @@ final class EmptyResultNotice implements ItemPrinter {
    * if the output is a terminal or the command names an nftables map. In all other cases, returns
    * {@code out} unchanged.
    */
-  static ItemPrinter wrapIfNeeded(
+  static ItemPrinter wrapPrinterIfNoticeApplies(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.of(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();

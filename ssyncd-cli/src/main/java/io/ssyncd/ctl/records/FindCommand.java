@@ -51,7 +51,7 @@ public final class FindCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("find").put("who", searchTerm);
     filterOptions.addToRequest(request);
-    DaemonResponse response = context.sendLongRunning(request, "reading the Raft log");
+    DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
     context.warnIfSecretsSkipped(response.result());
     if (context.isJson()) {
       context.printJson(response.result());
@@ -80,7 +80,7 @@ public final class FindCommand extends BaseCommand {
   }
 
   private static String formatAssignmentHistory(Match match, LogRange log) {
-    LogPosition since = match.assignedAt();
+    LogPosition since = match.backendAssignmentLogPosition();
     if (!since.hasIndex()) {
       return "assigned before log index "
           + log.firstIndex()
@@ -94,7 +94,7 @@ public final class FindCommand extends BaseCommand {
               + log.firstIndex()
               + " (the oldest entry in the Raft log)";
     }
-    LogPosition latest = match.lastUpdatedAt();
+    LogPosition latest = match.lastUpdateLogPosition();
     return latest.hasIndex() && latest.index() == since.index()
         ? description
         : description

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.RecordChangeView;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.SearchResponse.LogRange;
-import io.ssyncd.cli.response.SearchResponse.RecordHistory;
+import io.ssyncd.cli.response.SearchResponse.RecordHistoryView;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -62,7 +62,7 @@ public final class HistoryCommand extends BaseCommand {
     ObjectNode request =
         CliContext.newRequest("history").put("who", keyOrAddress).put("limit", limit);
     recordFilter.addToRequest(request);
-    DaemonResponse response = context.sendLongRunning(request, "reading the Raft log");
+    DaemonResponse response = context.sendLongRunningRequest(request, "reading the Raft log");
     context.warnIfSecretsSkipped(response.result());
     if (context.isJson()) {
       context.printJson(response.result());
@@ -84,7 +84,7 @@ public final class HistoryCommand extends BaseCommand {
     LogRange log = document.searchedLogRange();
     out.append("The Raft log covers index ").append(log.firstIndex());
     out.append(" to ").append(log.lastIndex()).append(".\n");
-    for (RecordHistory record : document.records()) {
+    for (RecordHistoryView record : document.records()) {
       out.append('\n');
       out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record)));
       if (record.omittedChangeCount() > 0) {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.CountItem;
 import io.ssyncd.cli.response.ImportResponse;
-import io.ssyncd.cli.response.ImportResponse.KindCounts;
+import io.ssyncd.cli.response.ImportResponse.MessageOutcomeCounts;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.client.IoErrorText;
@@ -123,7 +123,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
 
   private static long countRecordsOfKind(ImportResponse report, String kind) {
     long count = 0;
-    for (CountItem scope : report.scopes()) {
+    for (CountItem scope : report.recordCountsPerFarmOrTable()) {
       count += scope.kind().equals(kind) ? scope.count() : 0;
     }
     return count;
@@ -140,7 +140,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                 report.elapsedSeconds(),
                 report.hasReceivedAllRecords() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      KindCounts counts = report.countsFor(kind);
+      MessageOutcomeCounts counts = report.countsFor(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
@@ -149,8 +149,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                   counts.addedRecordCount(),
                   counts.updatedRecordCount(),
                   counts.unchangedRecordCount(),
-                  counts.skippedRefreshes(),
-                  counts.outdatedMessages(),
+                  counts.skippedTimestampUpdateCount(),
+                  counts.outdatedMessageCount(),
                   counts.expiredRecordCount()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
@@ -163,7 +163,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       }
     }
     lines.add("ignored requests to clear all records: " + report.ignoredClearRequests());
-    for (CountItem scope : report.scopes()) {
+    for (CountItem scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
               .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.count()));

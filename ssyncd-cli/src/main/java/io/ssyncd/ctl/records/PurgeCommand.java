@@ -72,7 +72,7 @@ public final class PurgeCommand extends BaseCommand {
   @Option(
       names = "--older-than",
       paramLabel = "AGE",
-      converter = DurationArgument.Age.class,
+      converter = DurationArgument.RecordAgeConverter.class,
       description =
           "Erase records that have been unused for this long, such as 90s, 15m, 12h or 30d.")
   private @Nullable Duration olderThan;
@@ -90,7 +90,7 @@ public final class PurgeCommand extends BaseCommand {
     ObjectNode request = buildRequest();
     if (!dryRun && !yes && Terminal.current().in()) {
       DaemonResponse found =
-          context.sendLongRunning(request.deepCopy().put("dryRun", true), "searching");
+          context.sendLongRunningRequest(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretsSkipped(found.result());
       String question =
           "Purge " + formatRecordCounts(new PurgeResponse(found.result())) + " from all members?";
@@ -98,7 +98,8 @@ public final class PurgeCommand extends BaseCommand {
         return 0;
       }
     }
-    DaemonResponse response = context.sendLongRunning(request.put("dryRun", dryRun), "purging");
+    DaemonResponse response =
+        context.sendLongRunningRequest(request.put("dryRun", dryRun), "purging");
     context.warnIfSecretsSkipped(response.result());
     return context.printResponse(
         response, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
@@ -149,7 +150,7 @@ public final class PurgeCommand extends BaseCommand {
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
-    for (ScopeCount scope : result.scopes()) {
+    for (ScopeCount scope : result.purgedCountsPerFarmOrTable()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.kind()).append(' ');

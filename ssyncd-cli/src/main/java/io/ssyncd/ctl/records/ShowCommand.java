@@ -72,7 +72,7 @@ public final class ShowCommand extends BaseCommand {
       if (context.isJson()) {
         context.printVersionedJson(response.result());
       } else {
-        context.printLegacy(new ModeResponse(response.result()).mode());
+        context.printInLegacyFormat(new ModeResponse(response.result()).mode());
       }
       return response.exitCode();
     }
@@ -85,7 +85,8 @@ public final class ShowCommand extends BaseCommand {
         context.isJson()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forShowCommand(context);
-    ItemPrinter printer = EmptyResultNotice.wrapIfNeeded(context, kindOrMode, name, plain);
+    ItemPrinter printer =
+        EmptyResultNotice.wrapPrinterIfNoticeApplies(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

@@ -35,19 +35,20 @@ public final class StartCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
-    boolean wasStopped = new StartStopResponse(response.result()).wasStoppedBefore();
+    boolean wasStopped =
+        new StartStopResponse(response.result()).wasReplicationStoppedBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else {
       boolean already = !wasStopped && !feed.isHttp();
-      context.printLegacyOrPlain(
-          legacyOutput(wasStopped),
+      context.printTerminalOrLegacyText(
+          formatLegacyStartMessage(wasStopped),
           (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
     return response.exitCode();
   }
 
-  private String legacyOutput(boolean wasStopped) {
+  private String formatLegacyStartMessage(boolean wasStopped) {
     if (feed.isHttp()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
@@ -66,7 +67,7 @@ public final class StartCommand extends BaseCommand {
           && !context.isJson()
           && !context.isInteractive()
           && e.code().equals(ControlException.REFUSED)) {
-        context.printLegacy("error adding http farm listener");
+        context.printInLegacyFormat("error adding http farm listener");
       }
       throw e;
     }

@@ -33,15 +33,16 @@ public final class StopCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(feed.buildRequest("stop"));
-    boolean wasStopped = new StartStopResponse(response.result()).wasStoppedBefore();
+    boolean wasStopped =
+        new StartStopResponse(response.result()).wasReplicationStoppedBeforeRequest();
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     } else if (wasStopped) {
-      context.printLegacyOrPlain(
+      context.printTerminalOrLegacyText(
           feed.kind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
     } else {
-      context.printLegacyOrPlain(
+      context.printTerminalOrLegacyText(
           feed.isHttp() ? "http farm removed" : "stopping " + feed.kind() + " sync service\n",
           "Stopped replicating " + feed + ".");
     }

@@ -87,7 +87,7 @@ public final class WriteCommand extends BaseCommand {
     }
     ScopeArgument.parse(scope, kindOrAll).ifPresent(name -> request.put("scope", name));
     request.put("dryRun", dryRun).put("lastKnown", lastKnown).put("force", force);
-    DaemonResponse response = context.sendLongRunning(request, "writing");
+    DaemonResponse response = context.sendLongRunningRequest(request, "writing");
     if (context.isJson()) {
       context.printJson(response.result());
     } else {

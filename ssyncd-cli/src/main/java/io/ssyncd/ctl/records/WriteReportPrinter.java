@@ -3,7 +3,7 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.WriteResponse;
-import io.ssyncd.cli.response.WriteResponse.ScopeReport;
+import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.DaemonResponse;
@@ -35,18 +35,18 @@ final class WriteReportPrinter {
   static void print(DaemonResponse response, ArrayNode kinds, CliContext context) {
     WriteResponse report = new WriteResponse(response.result());
     if (!report.dryRun() && !context.isInteractive()) {
-      legacyResultLines(report, kinds, response.exitCode()).forEach(context::printLegacy);
+      legacyResultLines(report, kinds, response.exitCode()).forEach(context::printInLegacyFormat);
     }
     formatReport(report).forEach(context.err()::println);
   }
 
   /** Returns the legacy C++ tool's success or failure line for each record kind. */
   static List<String> legacyResultLines(WriteResponse report, ArrayNode kinds, int exit) {
-    return writtenKinds(report, kinds).stream()
+    return recordKindsCoveredByReport(report, kinds).stream()
         .map(
             kind ->
                 legacyResultLine(
-                    kind, exit == ExitCode.OK || succeededForKindInPartialWrite(report, kind)))
+                    kind, exit == ExitCode.OK || didKindSucceedDespitePartialFailure(report, kind)))
         .toList();
   }
 
@@ -54,10 +54,10 @@ final class WriteReportPrinter {
    * Returns the requested record kinds, plus any other kinds that the daemon included for {@code
    * write all}.
    */
-  private static Set<String> writtenKinds(WriteResponse report, ArrayNode kinds) {
+  private static Set<String> recordKindsCoveredByReport(WriteResponse report, ArrayNode kinds) {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
-    report.scopes().forEach(scope -> written.add(scope.kind()));
+    report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.kind()));
     written.addAll(report.errorsByKind().keySet());
     return written;
   }
@@ -73,14 +73,14 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean succeededForKindInPartialWrite(WriteResponse report, String kind) {
+  private static boolean didKindSucceedDespitePartialFailure(WriteResponse report, String kind) {
     if (!report.result().equals("partial")) {
       return false;
     }
     if (hasError(report, kind)) {
       return false;
     }
-    for (ScopeReport scope : report.scopes()) {
+    for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
       if (scope.kind().equals(kind)
           && (scope.refusedRecordCount().orElse(0) > 0
               || scope.failedVerificationCount().orElse(0) > 0)) {
@@ -131,9 +131,9 @@ final class WriteReportPrinter {
             report.usedLocalReplica()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
-                    + formatAge(report.stateAgeMs())
+                    + formatAge(report.millisSinceReplicaWasCurrent())
                 : ""));
-    for (ScopeReport scope : report.scopes()) {
+    for (ScopeReportView scope : report.reportsPerFarmOrTable()) {
       lines.add(
           scope.kind()
               + " "
@@ -154,28 +154,28 @@ final class WriteReportPrinter {
     return lines;
   }
 
-  private static String formatCounts(ScopeReport scope, boolean dryRun) {
+  private static String formatCounts(ScopeReportView scope, boolean dryRun) {
     return scope.appliedRecordCount().orElse(0)
         + (dryRun ? " to write" : " written")
-        + countIfPositive(scope.unchangedRecordCount(), "already present")
-        + countIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
-        + countIfPositive(scope.refusedRecordCount(), "refused")
-        + countIfPositive(scope.failedVerificationCount(), "failed verification")
-        + countIfPositive(scope.localOnlyCount(), "found only on this host");
+        + formatCountIfPositive(scope.unchangedRecordCount(), "already present")
+        + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
+        + formatCountIfPositive(scope.refusedRecordCount(), "refused")
+        + formatCountIfPositive(scope.failedVerificationCount(), "failed verification")
+        + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
   }
 
-  private static String countIfPositive(OptionalLong count, String label) {
+  private static String formatCountIfPositive(OptionalLong count, String label) {
     return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
   }
 
   /** Appends the sample changes of a dry run, followed by the number of changes not listed. */
-  private static void appendPlannedChanges(ScopeReport scope, List<String> lines) {
+  private static void appendPlannedChanges(ScopeReportView scope, List<String> lines) {
     List<String> planned = scope.plannedChanges();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =
         scope.appliedRecordCount().orElse(0)
             + scope.removedRecordCount().orElse(0)
-            + scope.localOnlyCount().orElse(0);
+            + scope.localOnlyRecordCount().orElse(0);
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

@@ -80,7 +80,7 @@ final class SavedSnapshotFile {
         + " recent entries"
         + others
         + " of cluster "
-        + TerminalEscaper.escape(saved.cluster())
+        + TerminalEscaper.escape(saved.clusterName())
         + " at log index "
         + saved.logIndex();
   }

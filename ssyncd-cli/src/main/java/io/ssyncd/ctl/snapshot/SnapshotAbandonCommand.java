@@ -31,7 +31,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
     if (context.isJson()) {
       context.printVersionedJson(response.result());
-    } else if (!new SnapshotResponse(response.result()).wasRestoreDiscarded()) {
+    } else if (!new SnapshotResponse(response.result()).wasInterruptedRestoreDiscarded()) {
       context.err().println("There is no unfinished restore to discard.");
     }
     return response.exitCode();

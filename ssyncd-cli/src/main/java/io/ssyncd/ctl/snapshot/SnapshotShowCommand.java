@@ -11,7 +11,7 @@ import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
-import io.ssyncd.ctl.view.FeedsText;
+import io.ssyncd.ctl.view.FarmAndTableStatusText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.session.Scope;
@@ -74,15 +74,15 @@ final class SnapshotShowCommand extends BaseCommand {
   private static String formatSummary(SnapshotResponse saved) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("KIND", 8),
-            TextGrid.leftColumn(FeedsText.HEADING, 48),
-            TextGrid.rightColumn("RECORDS", 12));
-    for (ScopeCount each : saved.scopes()) {
+            TextGrid.leftAlignedColumn("KIND", 8),
+            TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
+            TextGrid.rightAlignedColumn("RECORDS", 12));
+    for (ScopeCount each : saved.recordCountsPerFarmOrTable()) {
       grid.addRow(each.kind(), each.scope(), each.recordCount());
     }
     return SavedSnapshotFile.describe(saved)
         + ", saved by "
-        + TerminalEscaper.escape(saved.member())
+        + TerminalEscaper.escape(saved.memberName())
         + " at "
         + TimeText.formatTimestamp(saved.savedAt())
         + "\n\n"

@@ -49,7 +49,8 @@ public final class DiffCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
-    DaemonResponse response = context.sendLongRunning(request.put("limit", limit), "comparing");
+    DaemonResponse response =
+        context.sendLongRunningRequest(request.put("limit", limit), "comparing");
     return context.printResponse(response, json -> DiffText.format(new DiffResponse(json)));
   }
 }

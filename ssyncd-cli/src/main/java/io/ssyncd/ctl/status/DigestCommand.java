@@ -2,13 +2,13 @@ package io.ssyncd.ctl.status;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.DigestResponse;
+import io.ssyncd.cli.response.DigestResponse.FarmOrTableDigests;
 import io.ssyncd.cli.response.DigestResponse.MemberDigest;
-import io.ssyncd.cli.response.DigestResponse.ScopeDigests;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.view.FeedsText;
+import io.ssyncd.ctl.view.FarmAndTableStatusText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -49,11 +49,12 @@ public final class DigestCommand extends BaseCommand {
   static String formatReport(DigestResponse report) {
     StringBuilder out = new StringBuilder();
     out.append("Comparison at log index ").append(report.logIndex()).append(": ");
-    out.append(TerminalEscaper.escape(report.result())).append("\n\n");
-    appendLine(out, "KIND", FeedsText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    appendRow(out, "all", "", report.members());
-    for (ScopeDigests scope : report.scopes()) {
-      appendRow(out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
+    out.append(TerminalEscaper.escape(report.overallComparisonResult())).append("\n\n");
+    appendLine(out, "KIND", FarmAndTableStatusText.HEADING, "RECORDS", "DIGEST", "RESULT");
+    appendDigestComparisonRow(out, "all", "", report.members());
+    for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
+      appendDigestComparisonRow(
+          out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
     }
     return out.toString();
   }
@@ -62,7 +63,7 @@ public final class DigestCommand extends BaseCommand {
    * Appends one row of the digest comparison table. The row shows the record count and digest on
    * which most members agree. It then lists the members, grouped by comparison result.
    */
-  private static void appendRow(
+  private static void appendDigestComparisonRow(
       StringBuilder out, String kind, String scope, List<MemberDigest> members) {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();

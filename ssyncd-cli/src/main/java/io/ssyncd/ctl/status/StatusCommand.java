@@ -76,7 +76,7 @@ public final class StatusCommand extends BaseCommand {
     DaemonStartupWait starting = new DaemonStartupWait(STARTUP_QUORUM_WAIT);
     ObjectNode request = CliContext.newRequest("status").put("details", !context.isJson());
     DaemonResponse response = context.sendRequest(request);
-    while (lacksQuorum(response) && starting.pauseIfDaemonIsStarting()) {
+    while (lacksQuorum(response) && starting.sleepIfDaemonIsStarting()) {
       response = context.sendRequest(request);
     }
     return response;

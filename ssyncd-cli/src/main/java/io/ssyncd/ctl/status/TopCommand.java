@@ -10,7 +10,7 @@ import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.FullScreenTerminal;
 import io.ssyncd.ctl.terminal.Terminal;
 import io.ssyncd.ctl.view.ReplicationRates;
-import io.ssyncd.ctl.view.TopText;
+import io.ssyncd.ctl.view.TopScreenFormatter;
 import java.io.IOException;
 import java.time.Duration;
 import picocli.CommandLine.Command;
@@ -70,7 +70,8 @@ public final class TopCommand extends BaseCommand {
     DaemonResponse before = fetchSample(context);
     Thread.sleep(interval.toMillis());
     DaemonResponse after = fetchSample(context);
-    ReplicationRates rates = ReplicationRates.between(toTopResponse(before), toTopResponse(after));
+    ReplicationRates rates =
+        ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
     if (context.isJson()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
@@ -80,7 +81,7 @@ public final class TopCommand extends BaseCommand {
       node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {
-      context.printUtf8(TopText.format(toTopResponse(after), rates, UNLIMITED_LINES));
+      context.printUtf8(TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES));
     }
     return after.exitCode();
   }
@@ -96,8 +97,9 @@ public final class TopCommand extends BaseCommand {
       Thread.sleep(interval.toMillis());
       DaemonResponse after = fetchSample(context);
       ReplicationRates rates =
-          ReplicationRates.between(toTopResponse(before), toTopResponse(after));
-      context.printUtf8(TopText.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
+          ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
+      context.printUtf8(
+          TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
       context.flush();
       before = after;
     }
@@ -107,15 +109,15 @@ public final class TopCommand extends BaseCommand {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
       DaemonResponse before = fetchSample(context);
       ReplicationRates rates =
-          ReplicationRates.between(toTopResponse(before), toTopResponse(before));
+          ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(before));
       while (true) {
         int lines = screen.heightInLines();
-        screen.draw(TopText.format(toTopResponse(before), rates, lines), lines);
+        screen.draw(TopScreenFormatter.format(toTopResponse(before), rates, lines), lines);
         if (screen.awaitQuitKey(interval.toMillis())) {
           return before.exitCode();
         }
         DaemonResponse after = fetchSample(context);
-        rates = ReplicationRates.between(toTopResponse(before), toTopResponse(after));
+        rates = ReplicationRates.computeFromSamples(toTopResponse(before), toTopResponse(after));
         before = after;
       }
     } catch (IOException e) {

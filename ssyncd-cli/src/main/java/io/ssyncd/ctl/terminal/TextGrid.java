@@ -40,11 +40,11 @@ public final class TextGrid {
     return new TextGrid(List.of(columns));
   }
 
-  public static Column leftColumn(String heading, int width) {
+  public static Column leftAlignedColumn(String heading, int width) {
     return new Column(heading, width, Alignment.LEFT);
   }
 
-  public static Column rightColumn(String heading, int width) {
+  public static Column rightAlignedColumn(String heading, int width) {
     return new Column(heading, width, Alignment.RIGHT);
   }
 

@@ -22,28 +22,30 @@ public final class WordWrapper {
               - ColumnText.displayWidth(line.toString())
               - (lineHasWords ? 1 : 0);
       if (lineHasWords && ColumnText.displayWidth(word) > remainingWidth) {
-        newLine(out, line, continuationPrefix);
+        startNewLine(out, line, continuationPrefix);
         lineHasWords = false;
       }
       line.append(lineHasWords ? " " : "");
-      word.codePoints().forEach(codePoint -> append(codePoint, out, line, continuationPrefix));
+      word.codePoints()
+          .forEach(codePoint -> appendCodePoint(codePoint, out, line, continuationPrefix));
       lineHasWords = true;
     }
     return out.append(line.toString().stripTrailing()).append('\n').toString();
   }
 
   /** Appends one character, starting a new line if a word is too long to fit on one line. */
-  private static void append(
+  private static void appendCodePoint(
       int codePoint, StringBuilder out, StringBuilder line, String continuationPrefix) {
     String character = Character.toString(codePoint);
     if (ColumnText.displayWidth(line.toString()) + ColumnText.displayWidth(character)
         > ColumnText.MAX_LINE_WIDTH) {
-      newLine(out, line, continuationPrefix);
+      startNewLine(out, line, continuationPrefix);
     }
     line.append(character);
   }
 
-  private static void newLine(StringBuilder out, StringBuilder line, String continuationPrefix) {
+  private static void startNewLine(
+      StringBuilder out, StringBuilder line, String continuationPrefix) {
     out.append(line.toString().stripTrailing()).append('\n');
     line.setLength(0);
     line.append(continuationPrefix);

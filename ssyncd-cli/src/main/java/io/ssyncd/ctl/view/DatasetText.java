@@ -3,9 +3,9 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.DataActionResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
-import io.ssyncd.cli.response.DataStatusResponse.Dataset;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
-import io.ssyncd.cli.response.DataStatusResponse.Generation;
+import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
+import io.ssyncd.cli.response.DataStatusResponse.GenerationView;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -25,12 +25,12 @@ public final class DatasetText {
     return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
-  private static String formatDataset(Dataset set) {
+  private static String formatDataset(DatasetView set) {
     StringBuilder out = new StringBuilder();
     if (set.isStarted()) {
       out.append(
           WordWrapper.wrap(
-              "", "  ", formatLiveMember(set) + formatNewestSnapshot(set.snapshots())));
+              "", "  ", formatWhereDatasetIsWritable(set) + formatNewestSnapshot(set.snapshots())));
       if (!set.originDescription().isEmpty()) {
         out.append(WordWrapper.wrap("  ", "  ", set.originDescription()));
       }
@@ -42,7 +42,7 @@ public final class DatasetText {
           WordWrapper.wrap(
               "",
               "  ",
-              formatLiveMember(set)
+              formatWhereDatasetIsWritable(set)
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + set.name()));
     }
@@ -55,42 +55,42 @@ public final class DatasetText {
                   + name
                   + ". Run ssyncdctl status on that member for the reason."));
     }
-    for (String name : set.preservedCopies()) {
+    for (String name : set.preservedCopyNames()) {
       out.append(WordWrapper.wrap("! Preserved copy on this host: ", "  ", name));
     }
     return out.toString();
   }
 
-  private static String formatLiveMember(Dataset set) {
+  private static String formatWhereDatasetIsWritable(DatasetView set) {
     String name = set.name();
     if (!set.isStarted()) {
       return name + ": NOT STARTED";
     }
     return name
         + (set.isWritableOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
-        + set.liveMember();
+        + set.lastWritableMemberName();
   }
 
-  private static String formatNewestSnapshot(List<Generation> generations) {
+  private static String formatNewestSnapshot(List<GenerationView> generations) {
     if (generations.isEmpty()) {
       return "";
     }
-    Generation last = generations.get(generations.size() - 1);
+    GenerationView last = generations.get(generations.size() - 1);
     return ", newest snapshot "
         + last.name()
         + " taken at "
         + TimeText.formatTimestamp(last.takenAt());
   }
 
-  private static TextGrid replicaTable(Dataset set) {
+  private static TextGrid replicaTable(DatasetView set) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("MEMBER", 18),
-            TextGrid.leftColumn("UP", 3),
-            TextGrid.leftColumn("REPLICA", 8),
-            TextGrid.leftColumn("GENERATION", 20),
-            TextGrid.rightColumn("AGE", 11),
-            TextGrid.rightColumn("BYTES BEHIND", 13));
+            TextGrid.leftAlignedColumn("MEMBER", 18),
+            TextGrid.leftAlignedColumn("UP", 3),
+            TextGrid.leftAlignedColumn("REPLICA", 8),
+            TextGrid.leftAlignedColumn("GENERATION", 20),
+            TextGrid.rightAlignedColumn("AGE", 11),
+            TextGrid.rightAlignedColumn("BYTES BEHIND", 13));
     for (DatasetReplica copy : set.replicas()) {
       grid.addRow(
           copy.member(),
@@ -110,8 +110,8 @@ public final class DatasetText {
   }
 
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
-  static String formatSummary(Dataset set) {
-    StringBuilder out = new StringBuilder(formatLiveMember(set));
+  static String formatSummary(DatasetView set) {
+    StringBuilder out = new StringBuilder(formatWhereDatasetIsWritable(set));
     if (set.isStarted()) {
       for (DatasetReplica copy : set.replicas()) {
         String state = copy.state();
@@ -139,7 +139,7 @@ public final class DatasetText {
     String actionLabel = result.dryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
     result
-        .droppedNames()
+        .destroyedCopyNames()
         .forEach(name -> out.append(actionLabel).append(TerminalEscaper.escape(name)).append('\n'));
     return out.toString();
   }

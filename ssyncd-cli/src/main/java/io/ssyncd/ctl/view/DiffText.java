@@ -3,8 +3,8 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.DiffResponse;
+import io.ssyncd.cli.response.DiffResponse.FarmOrTableDiff;
 import io.ssyncd.cli.response.DiffResponse.RecordPair;
-import io.ssyncd.cli.response.DiffResponse.ScopeDiff;
 import io.ssyncd.cli.response.RecordView;
 import java.time.Instant;
 
@@ -22,10 +22,17 @@ public final class DiffText {
         diff.logIndex(),
         first,
         second,
-        diff.result());
+        diff.comparisonResult());
     appendLine(out, "");
-    appendLine(out, "%-8s %-26s %12s %12s  %s", "KIND", FeedsText.HEADING, first, second, "RESULT");
-    for (ScopeDiff scope : diff.scopes()) {
+    appendLine(
+        out,
+        "%-8s %-26s %12s %12s  %s",
+        "KIND",
+        FarmAndTableStatusText.HEADING,
+        first,
+        second,
+        "RESULT");
+    for (FarmOrTableDiff scope : diff.diffsPerFarmOrTable()) {
       appendLine(
           out,
           "%-8s %-26s %12d %12d  %s",
@@ -33,9 +40,9 @@ public final class DiffText {
           TerminalEscaper.escape(scope.scope()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
-          scope.result());
+          scope.comparisonResult());
     }
-    for (String rest : diff.otherDifferences()) {
+    for (String rest : diff.nonRecordStateDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.records()) {

@@ -6,8 +6,8 @@ import io.ssyncd.cli.response.FilesDismissResponse.MemberDismissResult;
 import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
-import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatus;
-import io.ssyncd.cli.response.FilesStatusResponse.MemberFiles;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatusView;
+import io.ssyncd.cli.response.FilesStatusResponse.MemberFileSetView;
 import io.ssyncd.ctl.terminal.ColumnText;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
@@ -23,7 +23,7 @@ public final class FileSetText {
   /** Formats the output of {@code ssyncdctl files status}. */
   public static String formatStatus(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
-    for (FileSetStatus set : status.fileSets()) {
+    for (FileSetStatusView set : status.fileSets()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
       if (set.hasPendingVersion()) {
@@ -37,7 +37,7 @@ public final class FileSetText {
                     + (isLive(pending) ? ", reloading" : ", being checked")));
       }
       out.append('\n').append(memberTable(set, now));
-      for (MemberFiles member : set.members()) {
+      for (MemberFileSetView member : set.members()) {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
@@ -52,7 +52,7 @@ public final class FileSetText {
     return version.state().equals("live");
   }
 
-  private static String formatHeadline(FileSetStatus set) {
+  private static String formatHeadline(FileSetStatusView set) {
     String name = set.name() + ", " + set.path() + ": ";
     if (!set.hasCurrentVersion()) {
       return name
@@ -66,7 +66,7 @@ public final class FileSetText {
   }
 
   private static String formatVersion(FileSetVersionView version) {
-    String note = version.note();
+    String note = version.operatorComment();
     return version.number()
         + " from "
         + version.author()
@@ -75,15 +75,15 @@ public final class FileSetText {
         + (note.isEmpty() ? "" : " (" + note + ")");
   }
 
-  private static TextGrid memberTable(FileSetStatus set, Instant now) {
+  private static TextGrid memberTable(FileSetStatusView set, Instant now) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("MEMBER", 20),
-            TextGrid.leftColumn("EQUAL", 10),
-            TextGrid.rightColumn("VERSION", 12),
-            TextGrid.leftColumn("DIGEST", 12),
-            TextGrid.leftColumn("LAST SCAN", 12));
-    for (MemberFiles member : set.members()) {
+            TextGrid.leftAlignedColumn("MEMBER", 20),
+            TextGrid.leftAlignedColumn("EQUAL", 10),
+            TextGrid.rightAlignedColumn("VERSION", 12),
+            TextGrid.leftAlignedColumn("DIGEST", 12),
+            TextGrid.leftAlignedColumn("LAST SCAN", 12));
+    for (MemberFileSetView member : set.members()) {
       boolean reachable = member.reachable();
       grid.addRow(
           member.name(),
@@ -151,7 +151,7 @@ public final class FileSetText {
     int rows = 0;
     for (FileSetVersionView version : history.versions()) {
       if (rows++ < MAX_ROWS) {
-        String note = version.note();
+        String note = version.operatorComment();
         String reason = version.failureReason();
         out.append(
             WordWrapper.wrap(

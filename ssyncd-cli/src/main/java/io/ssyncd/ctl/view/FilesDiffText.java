@@ -28,7 +28,7 @@ public final class FilesDiffText {
   }
 
   private static String formatFiles(FilesDiffResponse diff) {
-    String baseline = diff.comparedWith();
+    String baseline = diff.baselineMemberOrVersion();
     if (diff.files().isEmpty()) {
       return "No differences"
           + (baseline.isEmpty() ? "" : " from " + formatComparisonTarget(baseline))
@@ -67,7 +67,7 @@ public final class FilesDiffText {
               : field + " " + file.oldValue(field) + " -> " + file.newValue(field));
     }
     String hidden =
-        switch (file.contentHiddenReason()) {
+        switch (file.reasonForHidingContent()) {
           case "" -> "";
           case "private" -> "; private file, content hidden (use --reveal as root)";
           case "binary" -> "; binary file";

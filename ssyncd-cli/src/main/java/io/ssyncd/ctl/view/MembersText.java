@@ -17,14 +17,14 @@ public final class MembersText {
   public static String format(List<MemberView> members) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("MEMBER", 12),
-            TextGrid.leftColumn("ROLE", 9),
-            TextGrid.leftColumn("STATE", 9),
-            TextGrid.leftColumn("UP", 3),
-            TextGrid.rightColumn("APPLIED", 8),
-            TextGrid.rightColumn("LAG", 5),
-            TextGrid.rightColumn("CLOCK", 6),
-            TextGrid.leftColumn("ADDRESS", 21));
+            TextGrid.leftAlignedColumn("MEMBER", 12),
+            TextGrid.leftAlignedColumn("ROLE", 9),
+            TextGrid.leftAlignedColumn("STATE", 9),
+            TextGrid.leftAlignedColumn("UP", 3),
+            TextGrid.rightAlignedColumn("APPLIED", 8),
+            TextGrid.rightAlignedColumn("LAG", 5),
+            TextGrid.rightAlignedColumn("CLOCK", 6),
+            TextGrid.leftAlignedColumn("ADDRESS", 21));
     for (MemberView member : members) {
       grid.addRowWrappingLastCell(
           member.name(),

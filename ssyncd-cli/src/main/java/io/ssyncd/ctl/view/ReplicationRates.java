@@ -20,15 +20,15 @@ import java.util.Map;
  */
 public record ReplicationRates(
     Duration interval, double entries, double changes, Map<String, Double> events) {
-  public static ReplicationRates between(TopResponse before, TopResponse after) {
+  public static ReplicationRates computeFromSamples(TopResponse before, TopResponse after) {
     Duration interval = Duration.between(Instant.parse(before.time()), Instant.parse(after.time()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
-        .feeds()
+        .sourceStatuses()
         .forEach(feed -> earlier.put(kindAndScopeLabel(feed), feed.eventCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
-    for (SourceView feed : after.feeds()) {
+    for (SourceView feed : after.sourceStatuses()) {
       long now = feed.eventCount().orElse(0);
       events.put(
           kindAndScopeLabel(feed),

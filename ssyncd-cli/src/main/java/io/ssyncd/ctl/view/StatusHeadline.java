@@ -36,11 +36,11 @@ final class StatusHeadline {
   }
 
   private static String describeHealthy(StatusResponse status) {
-    if (StatusSummary.tolerableFailures(status) <= 0) {
+    if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       return "Replication works, but the cluster is too small to survive the failure of any"
           + " member.";
     }
-    if (!ReadinessSummary.isReported(status)) {
+    if (!ReadinessSummary.statusIncludesReadiness(status)) {
       return "Replication works. This daemon's release does not report readiness for a failover.";
     }
     if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
@@ -77,7 +77,7 @@ final class StatusHeadline {
         faults.add(name + " is in maintenance mode.");
       } else if (problem.isPresent()) {
         faults.add(describeFault(name, isLeader, member.isWitness(), problem.get()));
-      } else if (!isLeader && ReadinessSummary.label(member).equals("ready")) {
+      } else if (!isLeader && ReadinessSummary.formatReadinessCell(member).equals("ready")) {
         ready.add(name);
       }
     }
@@ -85,7 +85,7 @@ final class StatusHeadline {
     if (faults.isEmpty()) {
       sentences.add("This member has warnings that need attention.");
     }
-    if (StatusSummary.tolerableFailures(status) <= 0) {
+    if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster may not survive another failure.");
     } else if (!ready.isEmpty()) {
       sentences.add("Ready to take over: " + StatusSummary.joinNames(ready) + ".");

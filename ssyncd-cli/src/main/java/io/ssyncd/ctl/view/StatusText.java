@@ -4,8 +4,8 @@ import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.StatusResponse.Keepalived;
-import io.ssyncd.cli.response.StatusResponse.StandbySync;
+import io.ssyncd.cli.response.StatusResponse.KeepalivedStatus;
+import io.ssyncd.cli.response.StatusResponse.StandbySyncStatus;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnText;
 import io.ssyncd.ctl.terminal.TextGrid;
@@ -64,8 +64,8 @@ public final class StatusText {
         text.appendLogPositionTable();
       }
     }
-    text.out.append(FeedsText.format(status, now, maxRows, verbosity));
-    text.appendStandbySync(verbose);
+    text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbosity));
+    text.appendStandbySyncStatus(verbose);
     text.appendExpectedFailoverImpacts();
     text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
@@ -76,7 +76,8 @@ public final class StatusText {
     appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
-    appendLabeledLine("Records ", StatusSummary.describeSync(status, ColumnText::abbreviateName));
+    appendLabeledLine(
+        "Records ", StatusSummary.describeReplicaConsistency(status, ColumnText::abbreviateName));
     if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
           "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
@@ -89,27 +90,29 @@ public final class StatusText {
   }
 
   private void appendRaftAndKeepalivedDetails() {
-    appendLabeledLine("State   ", status.role() + ", " + status.state() + formatStateAge());
+    appendLabeledLine(
+        "State   ", status.role() + ", " + status.state() + formatTimeInCurrentState());
     appendLabeledLine(
         "Raft    ",
         "term "
             + status.term()
             + ", epoch "
-            + status.epoch()
+            + status.leaderEpoch()
             + ", commit index "
             + status.commitIndex()
             + ", applied index "
             + status.appliedIndex());
-    Keepalived keepalived = status.keepalived();
+    KeepalivedStatus keepalived = status.keepalived();
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
     if (keepalived.hasTrackValue()) {
-      appendLabeledLine("Track   ", keepalived.trackValue() + ": " + keepalived.trackValueReason());
+      appendLabeledLine(
+          "Track   ", keepalived.trackValue() + ": " + keepalived.reasonForTrackFileValue());
     }
   }
 
-  private String formatStateAge() {
+  private String formatTimeInCurrentState() {
     String since = status.stateSince();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
@@ -131,7 +134,7 @@ public final class StatusText {
    * Appends the line that names the VIP holder. The line is omitted if no member is known to
    * monitor a VIP.
    */
-  private void appendVipHolder(Keepalived keepalived) {
+  private void appendVipHolder(KeepalivedStatus keepalived) {
     String local = keepalived.vipLocation();
     List<String> holders = new ArrayList<>();
     for (MemberView member : status.members()) {
@@ -163,9 +166,9 @@ public final class StatusText {
    * <p>With the setting {@code gate = strict}, ssyncd itself forces FAULT on a standby to keep the
    * VIP off that host. In that case, the text gives ssyncd's reason and reports no error.
    */
-  private static String describeKeepalivedFault(Keepalived keepalived) {
+  private static String describeKeepalivedFault(KeepalivedStatus keepalived) {
     if (keepalived.trackValue() <= TRACK_FAULT) {
-      return "; ssyncd keeps the VIP off this host: " + keepalived.trackValueReason();
+      return "; ssyncd keeps the VIP off this host: " + keepalived.reasonForTrackFileValue();
     }
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       if (each.getValue().equals("FAULT")) {
@@ -182,18 +185,18 @@ public final class StatusText {
   private void appendMemberTable() {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("MEMBER", 14),
-            TextGrid.leftColumn("ROLE", 9),
-            TextGrid.leftColumn("READINESS", 11),
-            TextGrid.leftColumn("LAST CONTACT", 12),
-            TextGrid.leftColumn("ADDRESS", ADDRESS_WIDTH));
+            TextGrid.leftAlignedColumn("MEMBER", 14),
+            TextGrid.leftAlignedColumn("ROLE", 9),
+            TextGrid.leftAlignedColumn("READINESS", 11),
+            TextGrid.leftAlignedColumn("LAST CONTACT", 12),
+            TextGrid.leftAlignedColumn("ADDRESS", ADDRESS_WIDTH));
     int rows = 0;
     for (MemberView member : status.members()) {
       if (rows++ < maxRows) {
         grid.addRowWrappingLastCell(
             member.name(),
             MembersText.roleLabel(member),
-            ReadinessSummary.label(member),
+            ReadinessSummary.formatReadinessCell(member),
             formatLastContact(member),
             member.address());
       }
@@ -208,18 +211,18 @@ public final class StatusText {
     if (isSelf(member)) {
       return "(this host)";
     }
-    OptionalLong ms = member.lastContactMs();
+    OptionalLong ms = member.millisSinceLastContact();
     return ms.isPresent() ? TimeText.formatAgo(Duration.ofMillis(ms.getAsLong())) : "-";
   }
 
   private void appendLogPositionTable() {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftColumn("MEMBER", 14),
-            TextGrid.leftColumn("STATE", 9),
-            TextGrid.rightColumn("APPLIED INDEX", 14),
-            TextGrid.rightColumn("LAG ENTRIES", 12),
-            TextGrid.rightColumn("LAG MS", 8));
+            TextGrid.leftAlignedColumn("MEMBER", 14),
+            TextGrid.leftAlignedColumn("STATE", 9),
+            TextGrid.rightAlignedColumn("APPLIED INDEX", 14),
+            TextGrid.rightAlignedColumn("LAG ENTRIES", 12),
+            TextGrid.rightAlignedColumn("LAG MS", 8));
     int rows = 0;
     for (MemberView member : status.members()) {
       if (rows++ < maxRows) {
@@ -239,13 +242,13 @@ public final class StatusText {
    * records to its own proxy or kernel. Normally, only the farms and tables whose sync is paused
    * get a line. In verbose mode, all farms and tables are listed with their lag.
    */
-  private void appendStandbySync(boolean verbose) {
-    for (StandbySync sink : status.standbySyncs()) {
+  private void appendStandbySyncStatus(boolean verbose) {
+    for (StandbySyncStatus sink : status.standbySyncStatuses()) {
       boolean paused = sink.isPaused();
       String lag = sink.lagEntries() + " log entries behind";
       String text =
           "Standby sync of "
-              + FeedsText.label(sink)
+              + FarmAndTableStatusText.formatFarmOrTableName(sink)
               + " is "
               + (paused
                   ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.pauseReason()

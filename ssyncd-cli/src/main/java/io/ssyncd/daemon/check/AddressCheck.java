@@ -36,7 +36,8 @@ final class AddressCheck {
   }
 
   List<Warning> warnings() {
-    boolean spansHosts = resolved.values().stream().anyMatch(AddressCheck::isNetworkAddress);
+    boolean spansHosts =
+        resolved.values().stream().anyMatch(AddressCheck::suggestsMultiHostCluster);
     List<Warning> all = new ArrayList<>();
     log.members()
         .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
@@ -48,7 +49,7 @@ final class AddressCheck {
    * than one host. Returns false for a loopback address, the wildcard address or a lookup that
    * timed out.
    */
-  private static boolean isNetworkAddress(HostLookup.Result result) {
+  private static boolean suggestsMultiHostCluster(HostLookup.Result result) {
     return result
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
@@ -56,7 +57,7 @@ final class AddressCheck {
   }
 
   private Optional<Warning> checkMemberAddress(String name, MemberAddress at, boolean spansHosts) {
-    HostLookup.Result result = dnsLookupResultOf(name);
+    HostLookup.Result result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
       return newMemberWarning(
@@ -119,10 +120,10 @@ final class AddressCheck {
    * name if there is one.
    */
   String describeOwnAddress() {
-    return formatAddressWithHostName(log.self(), dnsLookupResultOf(log.member()));
+    return formatAddressWithHostName(log.self(), cachedDnsResultForMember(log.member()));
   }
 
-  private HostLookup.Result dnsLookupResultOf(String member) {
+  private HostLookup.Result cachedDnsResultForMember(String member) {
     return Objects.requireNonNull(resolved.get(member));
   }
 
@@ -138,6 +139,6 @@ final class AddressCheck {
 
   private static Optional<Warning> newMemberWarning(
       WarningCatalogue entry, String member, String text) {
-    return Optional.of(entry.with(text, WarningField.MEMBER.withValue(member)));
+    return Optional.of(entry.createWarning(text, WarningField.MEMBER.withValue(member)));
   }
 }

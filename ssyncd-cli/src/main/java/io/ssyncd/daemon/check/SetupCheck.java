@@ -30,7 +30,7 @@ public final class SetupCheck {
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(addresses.warnings());
     for (EndpointFactory kind : settings.kinds()) {
-      if (feeds().stream().anyMatch(feed -> feed.kind().equals(kind.kind()))) {
+      if (configuredFarmsAndTables().stream().anyMatch(feed -> feed.kind().equals(kind.kind()))) {
         all.addAll(kind.checkHost());
       }
     }
@@ -43,7 +43,7 @@ public final class SetupCheck {
    */
   public String summary() {
     List<String> subjects = new ArrayList<>();
-    feeds().forEach(feed -> subjects.add(describe(feed)));
+    configuredFarmsAndTables().forEach(feed -> subjects.add(describeFarmOrTables(feed)));
     boolean witness = log.self().witness();
     for (FileSet set : settings.files().orElse(List.of())) {
       if (set.isHeldBy(log.member(), witness)) {
@@ -72,11 +72,11 @@ public final class SetupCheck {
    * Returns the configured farms, tables and maps. The list is empty on a witness, which only votes
    * even if it shares the balancers' configuration file.
    */
-  private List<Feed> feeds() {
+  private List<Feed> configuredFarmsAndTables() {
     return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());
   }
 
-  private String describe(Feed feed) {
+  private String describeFarmOrTables(Feed feed) {
     if (feed.equals(Feed.RECENT)) {
       return "xt_recent tables";
     }

@@ -133,7 +133,8 @@ final class DatasetHandlers {
       if (!(e.getCause() instanceof IOException failure)) {
         throw new IllegalStateException("a dataset command failed unexpectedly", e.getCause());
       }
-      boolean refused = DatasetException.reasonOf(failure) == DatasetException.Reason.REFUSED;
+      boolean refused =
+          DatasetException.reasonOf(failure) == DatasetException.FailureReason.REFUSED;
       reply.sendError(
           refused ? ExitCode.REFUSED : ExitCode.TRY_AGAIN,
           Objects.requireNonNullElse(failure.getMessage(), failure.toString()));

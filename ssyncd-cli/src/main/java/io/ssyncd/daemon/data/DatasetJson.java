@@ -29,11 +29,11 @@ final class DatasetJson {
 
   static ArrayNode toJsonArray(List<DatasetStatus> sets) {
     ArrayNode all = JsonNodeFactory.instance.arrayNode();
-    sets.forEach(set -> putDataset(set, all.addObject()));
+    sets.forEach(set -> writeDatasetFields(set, all.addObject()));
     return all;
   }
 
-  private static void putDataset(DatasetStatus set, ObjectNode to) {
+  private static void writeDatasetFields(DatasetStatus set, ObjectNode to) {
     List<Generation> retained = set.generations();
     to.put("name", set.name())
         .put("live", set.liveMember())
@@ -50,13 +50,13 @@ final class DatasetJson {
           .put("at", Instant.ofEpochMilli(each.takenMs()).toString());
     }
     ArrayNode copies = to.putArray("copies");
-    set.replicas().forEach(copy -> putReplica(copy, copies.addObject()));
+    set.replicas().forEach(copy -> writeReplicaFields(copy, copies.addObject()));
     set.failingMembers().forEach(to.putArray("failing")::add);
     set.preservedCopies().forEach(to.putArray("aside")::add);
     to.put("freeBytes", set.freeBytes() < 0 ? null : Long.valueOf(set.freeBytes()));
   }
 
-  private static void putReplica(DatasetStatus.Replica copy, ObjectNode to) {
+  private static void writeReplicaFields(DatasetStatus.Replica copy, ObjectNode to) {
     to.put("member", copy.member())
         .put("reachable", copy.reachable())
         .put("state", copy.state().name().toLowerCase(Locale.ROOT))

@@ -34,7 +34,7 @@ public final class DatasetServiceFactory {
             DatasetDrivers::create,
             new HookControlledApplications(hooks));
     node.accept(data);
-    return new DatasetServicePart(data, !config.sets().isEmpty());
+    return new DatasetDaemonIntegration(data, !config.sets().isEmpty());
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
  * Exposes datasets to operators through control commands, metrics and a section of the status.
- * Start with {@link DatasetServicePart}.
+ * Start with {@link DatasetDaemonIntegration}.
  */
 @NullMarked
 package io.ssyncd.daemon.data;

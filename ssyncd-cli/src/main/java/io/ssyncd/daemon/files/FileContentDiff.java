@@ -79,7 +79,7 @@ final class FileContentDiff {
   private void addLineDiff(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
     try {
       String one = decodeText(old == null ? new byte[0] : readFromContentStore(old));
-      String other = decodeText(now == null ? new byte[0] : readLocal(now));
+      String other = decodeText(now == null ? new byte[0] : readLocalFileContents(now));
       ArrayNode list = file.putArray("lines");
       for (String line : LineDiff.diff(one, other)) {
         list.add(line);
@@ -108,7 +108,7 @@ final class FileContentDiff {
    * exist only in that directory. Reads the copy in the content store instead if the file has
    * become a symbolic link or no longer matches the entry's hash.
    */
-  private byte[] readLocal(TreeEntry entry) throws IOException {
+  private byte[] readLocalFileContents(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());
     if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
       try (InputStream from = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {

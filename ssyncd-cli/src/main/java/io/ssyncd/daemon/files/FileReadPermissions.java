@@ -40,7 +40,7 @@ final class FileReadPermissions {
         // bits to the positions of the read (r) bits, so that they can mask a file's read
         // permissions.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(entry.path(), parentReadBits(entry) & searchBits);
+        readBitsByDirectory.put(entry.path(), readBitsAllowedByParentDirectory(entry) & searchBits);
       }
     }
   }
@@ -49,7 +49,7 @@ final class FileReadPermissions {
    * Returns which of the read bits {@link #GROUP} and {@link #OTHERS} are effective for the file.
    */
   int effectiveReadBits(TreeEntry file) {
-    return file.mode() & parentReadBits(file);
+    return file.mode() & readBitsAllowedByParentDirectory(file);
   }
 
   /**
@@ -57,7 +57,7 @@ final class FileReadPermissions {
    * "others read". Returns 0 if the parent's mask has not been computed. That is unusual, because a
    * file list names each directory before its contents.
    */
-  private int parentReadBits(TreeEntry entry) {
+  private int readBitsAllowedByParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }

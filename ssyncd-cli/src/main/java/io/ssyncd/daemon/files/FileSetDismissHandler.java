@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
 import io.ssyncd.log.LogUnavailableException;
@@ -29,11 +29,11 @@ public final class FileSetDismissHandler implements ControlHandler {
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException {
     String set = request.path("set").asText();
-    List<Dismissal> results;
+    List<ConflictDismissalResult> results;
     try {
       results =
           FileSetOperationWaiter.await(
-              sets.dismiss(set),
+              sets.dismissConflictCopies(set),
               () ->
                   "waiting for the members to dismiss their conflict copies (saved local edits that"
                       + " were overwritten)",
@@ -44,7 +44,7 @@ public final class FileSetDismissHandler implements ControlHandler {
     }
     ObjectNode document = JsonNodeFactory.instance.objectNode().put("set", set);
     ArrayNode members = document.putArray("members");
-    for (Dismissal each : results) {
+    for (ConflictDismissalResult each : results) {
       members
           .addObject()
           .put("name", each.member())

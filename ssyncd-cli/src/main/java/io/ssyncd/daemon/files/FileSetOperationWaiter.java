@@ -36,7 +36,7 @@ final class FileSetOperationWaiter {
       } catch (TimeoutException notYet) {
         reply.sendProgress(progress.get());
       } catch (ExecutionException e) {
-        throw rethrowIfExpected(e.getCause() == null ? e : e.getCause());
+        throw rethrowIfReportableToClient(e.getCause() == null ? e : e.getCause());
       }
     }
   }
@@ -45,7 +45,7 @@ final class FileSetOperationWaiter {
    * Rethrows the failure if a handler can report it to the client. Any other failure is a bug. Such
    * a failure is wrapped in an IllegalStateException and returned, so that the caller can throw it.
    */
-  private static IllegalStateException rethrowIfExpected(Throwable cause)
+  private static IllegalStateException rethrowIfReportableToClient(Throwable cause)
       throws RefusedException, LogUnavailableException {
     if (cause instanceof RefusedException refused) {
       throw refused;

@@ -68,7 +68,7 @@ final class FileSetPublishHandlers {
               note,
               dryRun,
               request.path("force").asBoolean());
-      awaitAndReply(sets, set, publication, dryRun, reply);
+      awaitPublicationAndReply(sets, set, publication, dryRun, reply);
     }
 
     /**
@@ -92,7 +92,7 @@ final class FileSetPublishHandlers {
         if (from.isAbsolute()) {
           if (!Files.isDirectory(from)) {
             throw new RefusedException(
-                RefusedException.Reason.SHRUNK,
+                RefusedException.RefusalReason.SHRUNK,
                 from
                     + " is not a directory that the daemon can access. The systemd unit hides /home"
                     + " and /root from the daemon");
@@ -118,7 +118,7 @@ final class FileSetPublishHandlers {
       if (request.path("lastKnown").asBoolean()) {
         FileSetVersion written =
             FileSetOperationWaiter.await(
-                sets.restoreLastKnown(name),
+                sets.restoreLastStoredVersion(name),
                 () ->
                     "restoring the file set's directory from the newest version stored on this"
                         + " member",
@@ -133,12 +133,12 @@ final class FileSetPublishHandlers {
         throw new IllegalArgumentException(
             "the version must be a number that ssyncdctl files history lists");
       }
-      awaitAndReply(sets, set, sets.restore(name, version), /* dryRun= */ false, reply);
+      awaitPublicationAndReply(sets, set, sets.restore(name, version), /* dryRun= */ false, reply);
     }
   }
 
   /** Waits for the publication to finish, and sends the outcome to the client. */
-  private static void awaitAndReply(
+  private static void awaitPublicationAndReply(
       FileSets sets,
       FileSetStatus before,
       CompletableFuture<FileSetVersion> publication,
@@ -149,7 +149,7 @@ final class FileSetPublishHandlers {
     FileSetVersion outcome =
         FileSetOperationWaiter.await(
             publication, () -> FileSetOperationWaiter.describeProgress(sets, name), reply);
-    String result = outcomeName(before.current(), outcome, dryRun);
+    String result = publicationResultName(before.current(), outcome, dryRun);
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,
@@ -157,7 +157,7 @@ final class FileSetPublishHandlers {
   }
 
   /** Returns the value of the JSON field {@code result} for a finished publication. */
-  static String outcomeName(
+  static String publicationResultName(
       @Nullable FileSetVersion before, FileSetVersion outcome, boolean dryRun) {
     return switch (outcome.state()) {
       case DROPPED ->

@@ -30,7 +30,8 @@ public final class FileSetServiceFactory {
             .toList();
     SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
     held.forEach(
-        set -> sandbox.findRestriction(set).ifPresent(each -> log.warn("{}", each.text())));
+        set ->
+            sandbox.checkForMissingPrivileges(set).ifPresent(each -> log.warn("{}", each.text())));
     Path directory = settings.node().dataDirectory().resolve("files");
     DiskBlobStore blobs =
         new DiskBlobStore(directory.resolve("blobs"), 2 * settings.minFreeBytes());

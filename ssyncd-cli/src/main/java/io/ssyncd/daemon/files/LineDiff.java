@@ -67,7 +67,7 @@ final class LineDiff {
     int i = 0;
     int k = 0;
     if ((long) (old.size() + 1) * (now.size() + 1) <= MAX_LCS_CELLS) {
-      int[][] common = lcsLengths(old, now);
+      int[][] common = longestCommonSubsequenceLengths(old, now);
       while (i < old.size() && k < now.size()) {
         if (old.get(i).equals(now.get(k))) {
           addDiffLine(' ', old.get(i++));
@@ -87,7 +87,7 @@ final class LineDiff {
    * Returns a table whose cell [i][k] is the length of the longest common subsequence of the
    * suffixes that start at i and k.
    */
-  private static int[][] lcsLengths(List<String> old, List<String> now) {
+  private static int[][] longestCommonSubsequenceLengths(List<String> old, List<String> now) {
     int[][] common = new int[old.size() + 1][now.size() + 1];
     for (int i = old.size() - 1; i >= 0; i--) {
       for (int k = now.size() - 1; k >= 0; k--) {

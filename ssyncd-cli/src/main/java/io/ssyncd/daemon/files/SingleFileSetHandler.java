@@ -8,7 +8,7 @@ import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
@@ -25,7 +25,8 @@ public abstract class SingleFileSetHandler implements ControlHandler {
    * Rejections that a retry may overcome: another change was published first, or files are still
    * being written.
    */
-  private static final Set<Reason> RETRYABLE_REASONS = Set.of(Reason.CONFLICT, Reason.BUSY);
+  private static final Set<RefusalReason> RETRYABLE_REASONS =
+      Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY);
 
   final FileSets sets;
 

@@ -73,7 +73,7 @@ final class SystemdSandboxCheck {
    * Returns a warning if the systemd unit prevents this host from installing versions of the file
    * set.
    */
-  Optional<Warning> findRestriction(FileSet set) {
+  Optional<Warning> checkForMissingPrivileges(FileSet set) {
     List<String> missing = new ArrayList<>();
     if (readOnly.test(set.path())) {
       missing.add(set.path() + " is read-only for the daemon");
@@ -84,7 +84,7 @@ final class SystemdSandboxCheck {
     return missing.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.FILES_SANDBOX.with(
+            WarningCatalogue.FILES_SANDBOX.createWarning(
                 "file set "
                     + set.name()
                     + ": no version can be installed on this member, because the systemd unit is"

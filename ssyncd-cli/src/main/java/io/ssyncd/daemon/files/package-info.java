@@ -1,6 +1,6 @@
 /**
  * Exposes file sets to operators through control commands, metrics and a section of the status.
- * Start with {@link FileSetServicePart}.
+ * Start with {@link FileSetDaemonIntegration}.
  */
 @NullMarked
 package io.ssyncd.daemon.files;

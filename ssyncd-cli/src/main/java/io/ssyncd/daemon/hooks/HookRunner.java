@@ -283,11 +283,11 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     lock.lock();
     try {
       List<Warning> all = new ArrayList<>();
-      failures.values().forEach(text -> all.add(WarningCatalogue.HOOK_FAILED.with(text)));
+      failures.values().forEach(text -> all.add(WarningCatalogue.HOOK_FAILED.createWarning(text)));
       Long last = skippedNanos;
       if (last != null && System.nanoTime() - last < SKIP_WARNING_DURATION.toNanos()) {
         all.add(
-            WarningCatalogue.HOOK_SKIPPED.with(
+            WarningCatalogue.HOOK_SKIPPED.createWarning(
                 skipped
                     + " hook runs were skipped, because the queue already held "
                     + MAX_QUEUED_RUNS

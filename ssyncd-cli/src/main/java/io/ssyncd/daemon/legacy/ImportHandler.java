@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -80,7 +80,7 @@ public final class ImportHandler implements ControlHandler {
           UnknownFarmException,
           LogUnavailableException,
           NotPermittedException {
-    reply.clientCredentials().checkMayAddSessions(node);
+    reply.clientCredentials().requirePermissionToAddSessions(node);
     String text = request.path("master").asText();
     HostPort master =
         HostPort.parse(text, 1)
@@ -95,7 +95,8 @@ public final class ImportHandler implements ControlHandler {
       throw new IllegalArgumentException(
           "--hz must be between " + MIN_HZ + " and " + MAX_HZ + ", not " + hz);
     }
-    try (RecordImport recordImport = ClusterCall.await(node.beginImport("import " + text))) {
+    try (RecordImport recordImport =
+        ClusterRequestWaiter.await(node.beginImport("import " + text))) {
       ImportRun run =
           new ImportRun(
               InetSocketAddress.createUnresolved(master.host(), master.port()),

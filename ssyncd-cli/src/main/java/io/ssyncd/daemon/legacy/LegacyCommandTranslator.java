@@ -77,66 +77,89 @@ public final class LegacyCommandTranslator {
     String name = request.name();
     switch (request.command()) {
       case START_HTTP -> {
-        CapturedReply reply = dispatch(newFeedRequest("start", "http", name), item -> {});
-        text.add(reply.wasReplicationStoppedBefore() ? "starting http sync service\n" : "");
+        CapturedReply reply =
+            dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
+        text.add(reply.wasReplicationStoppedBeforeCommand() ? "starting http sync service\n" : "");
         text.add(reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
-        CapturedReply reply = dispatch(newFeedRequest("stop", "http", name), item -> {});
+        CapturedReply reply =
+            dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
         text.add(
-            reply.wasReplicationStoppedBefore()
+            reply.wasReplicationStoppedBeforeCommand()
                 ? "http sync service not running\n"
                 : "http farm removed");
       }
       case START_RECENT -> {
-        CapturedReply reply = dispatch(newFeedRequest("start", "recent", null), item -> {});
+        CapturedReply reply =
+            dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
         text.add(
-            reply.wasReplicationStoppedBefore() || !reply.isSuccess()
+            reply.wasReplicationStoppedBeforeCommand() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
       case STOP_RECENT -> {
-        CapturedReply reply = dispatch(newFeedRequest("stop", "recent", null), item -> {});
+        CapturedReply reply =
+            dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
         text.add(
-            reply.wasReplicationStoppedBefore()
+            reply.wasReplicationStoppedBeforeCommand()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
-      case SHOW_HTTP -> dispatch(newFeedRequest("show", "http", null), text.listing::writeSession);
+      case SHOW_HTTP ->
+          dispatchAndCaptureReply(
+              newRequestForRecordKind("show", "http", null), text.listing::writeSession);
       case SHOW_RECENT ->
-          dispatch(newFeedRequest("show", "recent", null), text.listing::writeRecentEntry);
-      case COUNT_HTTP -> dispatch(newFeedRequest("count", "http", null), text.listing::writeCount);
+          dispatchAndCaptureReply(
+              newRequestForRecordKind("show", "recent", null), text.listing::writeRecentEntry);
+      case COUNT_HTTP ->
+          dispatchAndCaptureReply(
+              newRequestForRecordKind("count", "http", null), text.listing::writeCount);
       case COUNT_RECENT ->
-          dispatch(newFeedRequest("count", "recent", null), text.listing::writeCount);
-      case CLEAR_HTTP -> dispatch(newFeedRequest("clear", "http", null), item -> {});
-      case CLEAR_RECENT -> dispatch(newFeedRequest("clear", "recent", null), item -> {});
+          dispatchAndCaptureReply(
+              newRequestForRecordKind("count", "recent", null), text.listing::writeCount);
+      case CLEAR_HTTP ->
+          dispatchAndCaptureReply(newRequestForRecordKind("clear", "http", null), item -> {});
+      case CLEAR_RECENT ->
+          dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
       case CLEAR_TABLE ->
-          text.add(runTableCommand(newFeedRequest("clear", "recent", name), "cleared", "clearing"));
+          text.add(
+              runTableCommandAndFormatResult(
+                  newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
       case WRITE_TABLE ->
-          text.add(runTableCommand(buildWriteRequest("recent", name), "written", "writing"));
+          text.add(
+              runTableCommandAndFormatResult(
+                  buildWriteRequest("recent", name), "written", "writing"));
       case WRITE_HTTP ->
           text.add(
-              dispatch(buildWriteRequest("http", null), item -> {}).isSuccess()
+              dispatchAndCaptureReply(buildWriteRequest("http", null), item -> {}).isSuccess()
                   ? "http session data written correclty"
                   : "error writing http session data");
       case WRITE_RECENT ->
           text.add(
               "writing data"
-                  + (dispatch(buildWriteRequest("recent", null), item -> {}).isSuccess()
+                  + (dispatchAndCaptureReply(buildWriteRequest("recent", null), item -> {})
+                          .isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
       case MODE ->
-          text.add(dispatch(newRequest("mode"), item -> {}).result().path("mode").asText("error"));
-      case SWITCH_MASTER -> dispatch(newRequest("switch").put("to", "master"), item -> {});
-      case SWITCH_BACKUP -> dispatch(newRequest("switch").put("to", "backup"), item -> {});
-      case QUIT -> dispatch(newRequest("quit"), item -> {});
+          text.add(
+              dispatchAndCaptureReply(newRequest("mode"), item -> {})
+                  .result()
+                  .path("mode")
+                  .asText("error"));
+      case SWITCH_MASTER ->
+          dispatchAndCaptureReply(newRequest("switch").put("to", "master"), item -> {});
+      case SWITCH_BACKUP ->
+          dispatchAndCaptureReply(newRequest("switch").put("to", "backup"), item -> {});
+      case QUIT -> dispatchAndCaptureReply(newRequest("quit"), item -> {});
       case UNKNOWN -> text.add("Command no found\n");
     }
   }
 
-  private String runTableCommand(ObjectNode request, String done, String failed)
+  private String runTableCommandAndFormatResult(ObjectNode request, String done, String failed)
       throws IOException {
-    CapturedReply reply = dispatch(request, item -> {});
+    CapturedReply reply = dispatchAndCaptureReply(request, item -> {});
     if (reply.isSuccess()) {
       return "table " + done + " correclty";
     }
@@ -149,7 +172,8 @@ public final class LegacyCommandTranslator {
     return JsonNodeFactory.instance.objectNode().put("verb", verb);
   }
 
-  private static ObjectNode newFeedRequest(String verb, String kind, @Nullable String scope) {
+  private static ObjectNode newRequestForRecordKind(
+      String verb, String kind, @Nullable String scope) {
     ObjectNode request = newRequest(verb).put("kind", kind);
     return scope == null ? request : request.put("scope", scope);
   }
@@ -160,7 +184,8 @@ public final class LegacyCommandTranslator {
     return scope == null ? request : request.put("scope", scope);
   }
 
-  private CapturedReply dispatch(ObjectNode request, Consumer<JsonNode> items) throws IOException {
+  private CapturedReply dispatchAndCaptureReply(ObjectNode request, Consumer<JsonNode> items)
+      throws IOException {
     CapturedReply reply = new CapturedReply(items);
     dispatcher.dispatch(request, reply);
     return reply;
@@ -192,7 +217,7 @@ public final class LegacyCommandTranslator {
      * Returns true if no replication of this record type (Pound sessions or xt_recent entries) was
      * running before the command.
      */
-    boolean wasReplicationStoppedBefore() {
+    boolean wasReplicationStoppedBeforeCommand() {
       return result.path("first").asBoolean();
     }
 

@@ -96,7 +96,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
                     new BackupListener(
                         new BackupListenerConfig(at, wanted.allow()),
                         node.table(),
-                        new NodeChangeSource(),
+                        new AppliedChangeSubscriptions(),
                         createJiffiesConverter(),
                         node.known(),
                         () -> isCaughtUpLeader(state)));
@@ -121,7 +121,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
         || state == NodeState.INGESTING;
   }
 
-  private final class NodeChangeSource implements BackupListener.Changes {
+  private final class AppliedChangeSubscriptions implements BackupListener.Changes {
     @Override
     public void onApplied(TableListener listener) {
       node.onApplied(listener);
@@ -160,7 +160,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
         .ifPresent(
             report ->
                 all.add(
-                    WarningCatalogue.IMPORT_DISCONNECTED.with(
+                    WarningCatalogue.IMPORT_DISCONNECTED.createWarning(
                         "The session import cannot reach the legacy master "
                             + report.master()
                             + " and keeps retrying: "

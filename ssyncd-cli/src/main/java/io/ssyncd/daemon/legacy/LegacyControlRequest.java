@@ -23,7 +23,7 @@ record LegacyControlRequest(Command command, String name) {
   private static final int LENGTH_OFFSET = 3;
 
   /** The kind of argument that follows the request header on the wire. */
-  private enum Argument {
+  private enum ArgumentType {
     NONE,
 
     /** The name of a farm or a table. */
@@ -32,31 +32,31 @@ record LegacyControlRequest(Command command, String name) {
 
   /** The commands of the legacy C++ ssyncdctl, with their numbers in the wire protocol. */
   enum Command {
-    START_HTTP(2, Argument.NAME),
-    STOP_HTTP(3, Argument.NAME),
-    SHOW_HTTP(4, Argument.NONE),
-    CLEAR_HTTP(5, Argument.NONE),
-    WRITE_HTTP(6, Argument.NONE),
-    STOP_RECENT(7, Argument.NONE),
-    START_RECENT(8, Argument.NONE),
-    SHOW_RECENT(9, Argument.NONE),
-    CLEAR_RECENT(10, Argument.NONE),
-    CLEAR_TABLE(11, Argument.NAME),
-    WRITE_TABLE(12, Argument.NAME),
-    WRITE_RECENT(13, Argument.NONE),
-    SWITCH_MASTER(14, Argument.NONE),
-    SWITCH_BACKUP(15, Argument.NONE),
-    COUNT_RECENT(16, Argument.NONE),
-    MODE(17, Argument.NONE),
-    QUIT(18, Argument.NONE),
-    COUNT_HTTP(19, Argument.NONE),
+    START_HTTP(2, ArgumentType.NAME),
+    STOP_HTTP(3, ArgumentType.NAME),
+    SHOW_HTTP(4, ArgumentType.NONE),
+    CLEAR_HTTP(5, ArgumentType.NONE),
+    WRITE_HTTP(6, ArgumentType.NONE),
+    STOP_RECENT(7, ArgumentType.NONE),
+    START_RECENT(8, ArgumentType.NONE),
+    SHOW_RECENT(9, ArgumentType.NONE),
+    CLEAR_RECENT(10, ArgumentType.NONE),
+    CLEAR_TABLE(11, ArgumentType.NAME),
+    WRITE_TABLE(12, ArgumentType.NAME),
+    WRITE_RECENT(13, ArgumentType.NONE),
+    SWITCH_MASTER(14, ArgumentType.NONE),
+    SWITCH_BACKUP(15, ArgumentType.NONE),
+    COUNT_RECENT(16, ArgumentType.NONE),
+    MODE(17, ArgumentType.NONE),
+    QUIT(18, ArgumentType.NONE),
+    COUNT_HTTP(19, ArgumentType.NONE),
     /** Stands for any unrecognised command number. */
-    UNKNOWN(0, Argument.NONE);
+    UNKNOWN(0, ArgumentType.NONE);
 
     private final int number;
-    private final Argument argument;
+    private final ArgumentType argument;
 
-    Command(int number, Argument argument) {
+    Command(int number, ArgumentType argument) {
       this.number = number;
       this.argument = argument;
     }
@@ -99,7 +99,7 @@ record LegacyControlRequest(Command command, String name) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
     Command command = Command.fromNumber(in.get(HEADER_BYTES - 1) & 0xff);
     in.position(HEADER_BYTES);
-    if (command.argument == Argument.NONE) {
+    if (command.argument == ArgumentType.NONE) {
       return Optional.of(new LegacyControlRequest(command, ""));
     }
     if (!in.hasRemaining() || (in.get() & 0xff) != in.remaining() || !in.hasRemaining()) {

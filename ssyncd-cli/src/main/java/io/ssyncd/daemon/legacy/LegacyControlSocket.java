@@ -69,7 +69,10 @@ final class LegacyControlSocket implements AutoCloseable {
   LegacyControlSocket start() {
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(
-            this::checkSocketAndClients, 0, CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+            this::closeIdleClientsAndEnsureListening,
+            0,
+            CHECK_INTERVAL.toMillis(),
+            TimeUnit.MILLISECONDS);
     return this;
   }
 
@@ -87,10 +90,11 @@ final class LegacyControlSocket implements AutoCloseable {
   List<Warning> warnings() {
     return problem.isEmpty()
         ? List.of()
-        : List.of(WarningCatalogue.LEGACY_SOCKET.with("control.legacy-socket: " + problem));
+        : List.of(
+            WarningCatalogue.LEGACY_SOCKET.createWarning("control.legacy-socket: " + problem));
   }
 
-  private synchronized void checkSocketAndClients() {
+  private synchronized void closeIdleClientsAndEnsureListening() {
     try {
       closeIdleClients();
       LegacySocketFile now = file;

@@ -50,7 +50,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     try {
       channel.bind(UnixDomainSocketAddress.of(privateSocket), BACKLOG);
       Files.setPosixFilePermissions(privateSocket, PosixFilePermissions.fromString("rw-------"));
-      removeStale(path, readFileAttribute(privateSocket, "unix:uid"));
+      deleteStaleSocket(path, readFileAttribute(privateSocket, "unix:uid"));
       Files.createLink(path, privateSocket);
       return new LegacySocketFile(channel, path, readFileAttribute(privateSocket, "unix:ino"));
     } catch (FileAlreadyExistsException e) {
@@ -85,7 +85,7 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
    *
    * @throws IOException if the path is in use or holds any other file
    */
-  private static void removeStale(Path path, Object user) throws IOException {
+  private static void deleteStaleSocket(Path path, Object user) throws IOException {
     if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }

@@ -27,7 +27,7 @@ public final class DatasetCollector implements MultiCollector {
             "ssyncd_data_age_seconds",
             "Age of the member's replica of the dataset. A failover to that member loses at most"
                 + " this many seconds of writes.",
-            now.stream().flatMap(DatasetCollector::replicaAgePoints))
+            now.stream().flatMap(DatasetCollector::replicaAgeSamples))
         .gauge(
             "ssyncd_data_free_bytes",
             "Free space in the dataset's pool on this host.",
@@ -45,7 +45,7 @@ public final class DatasetCollector implements MultiCollector {
         .build();
   }
 
-  private static Stream<Point> replicaAgePoints(DatasetStatus set) {
+  private static Stream<Point> replicaAgeSamples(DatasetStatus set) {
     Stream.Builder<Point> ages = Stream.builder();
     for (DatasetStatus.Replica copy : set.replicas()) {
       if (copy.age() != null) {

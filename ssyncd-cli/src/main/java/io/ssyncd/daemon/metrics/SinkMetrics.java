@@ -41,16 +41,16 @@ final class SinkMetrics {
     all.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        now.feeds().stream().flatMap(SinkMetrics::lastWriteTimePoint));
+        now.feeds().stream().flatMap(SinkMetrics::lastWriteTimeSample));
     all.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
-        now.feeds().stream().flatMap(SinkMetrics::recordCountPoints));
+        now.feeds().stream().flatMap(SinkMetrics::recordsByWriteResultSamples));
     all.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        now.feeds().stream().flatMap(SinkMetrics::skipReasonPoints));
+        now.feeds().stream().flatMap(SinkMetrics::skippedRecordsByReasonSamples));
     all.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
@@ -61,12 +61,12 @@ final class SinkMetrics {
         now.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
-  private static Stream<Point> lastWriteTimePoint(FeedStatus feed) {
+  private static Stream<Point> lastWriteTimeSample(FeedStatus feed) {
     return Stream.ofNullable(feed.sink().lastWrite())
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> recordCountPoints(FeedStatus feed) {
+  private static Stream<Point> recordsByWriteResultSamples(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->
@@ -79,7 +79,7 @@ final class SinkMetrics {
                     new Point(report.extra(), scopeLabels(report).add("result", "extra"))));
   }
 
-  private static Stream<Point> skipReasonPoints(FeedStatus feed) {
+  private static Stream<Point> skippedRecordsByReasonSamples(FeedStatus feed) {
     return feed.sink().lastReports().stream()
         .flatMap(
             report ->

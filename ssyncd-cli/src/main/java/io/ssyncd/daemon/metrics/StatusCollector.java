@@ -96,7 +96,8 @@ final class StatusCollector implements MultiCollector {
             + " such as a farm.",
         now.warnings().stream()
             .collect(
-                Collectors.groupingBy(StatusCollector::labels, TreeMap::new, Collectors.counting()))
+                Collectors.groupingBy(
+                    StatusCollector::labelsForWarning, TreeMap::new, Collectors.counting()))
             .entrySet()
             .stream()
             .map(e -> new Point(e.getValue(), e.getKey())));
@@ -111,7 +112,7 @@ final class StatusCollector implements MultiCollector {
     return all.build();
   }
 
-  private static Labels labels(Warning warning) {
+  private static Labels labelsForWarning(Warning warning) {
     return Labels.of(
         "code", warning.code(),
         "severity", WarningCatalogue.severityOf(warning).lowerCaseName(),

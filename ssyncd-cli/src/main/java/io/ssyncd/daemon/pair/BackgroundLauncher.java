@@ -99,7 +99,7 @@ public final class BackgroundLauncher {
       }
       Optional<JsonNode> response = LocalControlQuery.send(socket, "ping");
       if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
-        return finishStartup(daemon, response.get(), startupOutput);
+        return awaitLeadershipIfMasterAndPrintOutput(daemon, response.get(), startupOutput);
       }
     }
     err.println(
@@ -132,15 +132,15 @@ public final class BackgroundLauncher {
     }
   }
 
-  private int finishStartup(Process daemon, JsonNode response, Path startupOutput)
-      throws InterruptedException {
+  private int awaitLeadershipIfMasterAndPrintOutput(
+      Process daemon, JsonNode response, Path startupOutput) throws InterruptedException {
     if (response.hasNonNull("waiting")) {
       err.println(
           "ssyncd: the daemon is running, but is not in the cluster yet. "
               + response.path("waiting").asText());
     }
     long until = System.nanoTime() + LEADERSHIP_TIMEOUT.toNanos();
-    while (master && daemon.isAlive() && !isLeader()) {
+    while (master && daemon.isAlive() && !isDaemonLeader()) {
       if (System.nanoTime() - until >= 0) {
         err.println("ssyncd: the daemon is running, but is not the leader yet; see " + logFile);
         break;
@@ -151,7 +151,7 @@ public final class BackgroundLauncher {
     return ExitCode.OK;
   }
 
-  private boolean isLeader() {
+  private boolean isDaemonLeader() {
     return LocalControlQuery.send(socket, "mode")
         .filter(mode -> mode.path("mode").asText().equals("master"))
         .isPresent();
@@ -162,7 +162,7 @@ public final class BackgroundLauncher {
     command.addAll(List.of(args));
     return new ProcessLauncher(command)
         .readInputFromDevNull()
-        .outputTo(startupOutput)
+        .redirectOutputTo(startupOutput)
         .mergeErrorsIntoOutput()
         .withEnvironmentVariable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
         .withEnvironmentVariable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())

@@ -50,7 +50,7 @@ record PairMemberConfig(
     SavedPairOptions saved = SavedPairOptions.read(options.dataDir());
     Optional<Identity> identity = readIdentity(options.dataDir());
     SavedPairOptions savedOptions = mergeOptions(options, saved);
-    Optional<MemberAddress> addressFromLog = addressInRaftLog(options.dataDir(), identity);
+    Optional<MemberAddress> addressFromLog = readOwnAddressFromRaftLog(options.dataDir(), identity);
     Optional<MemberAddress> master =
         options.isMaster()
             ? Optional.empty()
@@ -113,7 +113,7 @@ record PairMemberConfig(
   }
 
   /** Returns this member's address according to the membership stored with the Raft log. */
-  private static Optional<MemberAddress> addressInRaftLog(
+  private static Optional<MemberAddress> readOwnAddressFromRaftLog(
       Path directory, Optional<Identity> identity) throws PairStartupException {
     try {
       SortedMap<String, MemberAddress> members = AtomixLog.knownMembers(directory.resolve("log"));
@@ -302,7 +302,7 @@ record PairMemberConfig(
     List<Warning> all = new ArrayList<>();
     boolean loopback = isLoopback(ownAddress);
     all.add(
-        WarningCatalogue.PLAIN_TEXT.with(
+        WarningCatalogue.PLAIN_TEXT.createWarning(
             loopback
                 ? "In pair mode, members communicate in plain text. Both members use loopback"
                     + " addresses, so the traffic stays on this host."
@@ -310,14 +310,14 @@ record PairMemberConfig(
                     + " traffic can read sessions. To use TLS, switch to a configuration file."));
     if (key.isEmpty() && !loopback) {
       all.add(
-          WarningCatalogue.NO_KEY.with(
+          WarningCatalogue.NO_KEY.createWarning(
               "Because of --insecure, anyone who can reach "
                   + ownAddress.text()
                   + " can join the cluster and modify sessions. Use --key-file instead."));
     }
     if (resolve(ownAddress.host()).isAnyLocalAddress()) {
       all.add(
-          WarningCatalogue.ALL_ADDRESSES.with(
+          WarningCatalogue.ALL_ADDRESSES.createWarning(
               "Port "
                   + ownAddress.port()
                   + " is open on all addresses of this host, because neither -a nor --bind was"

@@ -54,7 +54,9 @@ public final class PairStartup {
     }
     PairBackupStartup start = new PairBackupStartup(node, node.master().get());
     Optional<Settings> known = start.resumeWithExistingData();
-    return known.isPresent() ? known : awaitJoin(options, start, onControlSocketReady);
+    return known.isPresent()
+        ? known
+        : retryJoinUntilAcceptedOrQuit(options, start, onControlSocketReady);
   }
 
   /**
@@ -95,7 +97,7 @@ public final class PairStartup {
     }
   }
 
-  private static Optional<Settings> awaitJoin(
+  private static Optional<Settings> retryJoinUntilAcceptedOrQuit(
       PairOptions options, PairBackupStartup start, Runnable onControlSocketReady)
       throws PairStartupException, InterruptedException {
     CountDownLatch quit = new CountDownLatch(1);

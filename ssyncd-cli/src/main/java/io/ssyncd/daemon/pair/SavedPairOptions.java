@@ -147,7 +147,10 @@ record SavedPairOptions(
     try {
       OwnFiles.makeDirectory(directory);
       AtomicFile.replace(
-          file, next, text.toString().getBytes(StandardCharsets.UTF_8), AtomicFile.Sync.CONTENT);
+          file,
+          next,
+          text.toString().getBytes(StandardCharsets.UTF_8),
+          AtomicFile.FsyncMode.CONTENT);
     } catch (IOException e) {
       throw new PairStartupException(
           ExitCode.CONFIGURATION,

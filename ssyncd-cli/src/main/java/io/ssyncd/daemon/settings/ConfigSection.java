@@ -146,7 +146,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public String string(String key, String fallback) {
     keyRecorder.recordRead(pathOf(key), "text", fallback);
-    return readAndRecord(key, fallback, () -> valueAsConfig(key).getString("v"));
+    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
   @Override
@@ -165,14 +165,15 @@ final class ConfigSection implements KindSettings {
       addProblem(origin, key, "is missing");
       return "";
     }
-    return checkNotEmpty(key, readAndRecord(key, "", () -> valueAsConfig(key).getString("v")));
+    return reportIfEmpty(
+        key, readAndRecordEffectiveValue(key, "", () -> valueAsConfig(key).getString("v")));
   }
 
   /**
    * Returns the text, and records an error if the key is set to an empty string, as can happen with
    * an unset variable.
    */
-  private String checkNotEmpty(String key, String text) {
+  private String reportIfEmpty(String key, String text) {
     if (text.isEmpty() && has(key)) {
       addProblem(originOf(key), key, "is empty");
     }
@@ -182,15 +183,16 @@ final class ConfigSection implements KindSettings {
   @Override
   public boolean bool(String key, boolean fallback) {
     keyRecorder.recordRead(pathOf(key), "true or false", Boolean.toString(fallback));
-    return readAndRecord(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
+    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
     keyRecorder.recordRead(
         pathOf(key), "number, " + min + " to " + max, Integer.toString(fallback));
-    int number = readAndRecord(key, fallback, () -> valueAsConfig(key).getInt("v"));
-    return checkRange(key, number, fallback, number >= min && number <= max, min + " and " + max);
+    int number = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
+    return valueIfInRangeElseReportError(
+        key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
 
   /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
@@ -199,8 +201,8 @@ final class ConfigSection implements KindSettings {
         pathOf(key),
         "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
         SettingsReference.formatSize(fallback));
-    long size = readAndRecord(key, fallback, () -> valueAsConfig(key).getBytes("v"));
-    return checkRange(
+    long size = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
+    return valueIfInRangeElseReportError(
         key,
         size,
         fallback,
@@ -217,9 +219,10 @@ final class ConfigSection implements KindSettings {
             + " to "
             + SettingsReference.formatDuration(max),
         SettingsReference.formatDuration(fallback));
-    Duration time = readAndRecord(key, fallback, () -> valueAsConfig(key).getDuration("v"));
+    Duration time =
+        readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
-    return checkRange(
+    return valueIfInRangeElseReportError(
         key,
         time,
         fallback,
@@ -229,7 +232,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public Path path(String key, String fallback) {
-    String text = checkNotEmpty(key, string(key, fallback));
+    String text = reportIfEmpty(key, string(key, fallback));
     keyRecorder.recordRead(pathOf(key), "path", fallback);
     try {
       return Path.of(text);
@@ -242,7 +245,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public List<String> strings(String key, List<String> fallback) {
     keyRecorder.recordRead(pathOf(key), "list", String.join(", ", fallback));
-    return readAndRecord(key, fallback, () -> valueAsConfig(key).getStringList("v"));
+    return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
   /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
@@ -333,7 +336,7 @@ final class ConfigSection implements KindSettings {
     return value.atKey("v");
   }
 
-  private <T> T readAndRecord(String key, T fallback, Supplier<T> read) {
+  private <T> T readAndRecordEffectiveValue(String key, T fallback, Supplier<T> read) {
     T found = readOrDefault(key, fallback, read);
     values.put(
         pathOf(key),
@@ -360,7 +363,8 @@ final class ConfigSection implements KindSettings {
     }
   }
 
-  private <T> T checkRange(String key, T value, T fallback, boolean fits, String range) {
+  private <T> T valueIfInRangeElseReportError(
+      String key, T value, T fallback, boolean fits, String range) {
     if (fits) {
       return value;
     }

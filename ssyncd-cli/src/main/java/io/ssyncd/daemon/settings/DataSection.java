@@ -143,7 +143,7 @@ final class DataSection {
                 ? new Dataset(name, Dataset.FileSystem.ZFS, zfs.get(), copies, unreplicated)
                 : new Dataset(
                     name, Dataset.FileSystem.BTRFS, btrfs.orElseThrow(), copies, unreplicated);
-        locationValidator.check(dataset, set);
+        locationValidator.validateLocations(dataset, set);
         sets.add(dataset);
       }
     }

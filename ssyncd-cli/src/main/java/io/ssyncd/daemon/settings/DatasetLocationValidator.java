@@ -37,14 +37,14 @@ final class DatasetLocationValidator {
   }
 
   /** Validates the dataset's locations, and records any errors in the section. */
-  void check(Dataset set, ConfigSection section) {
+  void validateLocations(Dataset set, ConfigSection section) {
     switch (set.fileSystem()) {
-      case ZFS -> checkZfs(set, section);
-      case BTRFS -> checkBtrfs(section);
+      case ZFS -> validateZfsLocations(set, section);
+      case BTRFS -> validateBtrfsLocations(section);
     }
   }
 
-  private void checkZfs(Dataset set, ConfigSection section) {
+  private void validateZfsLocations(Dataset set, ConfigSection section) {
     boolean live = reserveZfsName(section, "zfs", set.live());
     boolean copies =
         !zfsCopies.add(set.copies()) || reserveZfsName(section, "copies", set.copies());
@@ -96,7 +96,7 @@ final class DatasetLocationValidator {
     return (child + "/").startsWith(parent + "/");
   }
 
-  private void checkBtrfs(ConfigSection section) {
+  private void validateBtrfsLocations(ConfigSection section) {
     reservePath(section, "btrfs");
     if (btrfsCopies.add(section.path("copies", ""))) {
       reservePath(section, "copies");

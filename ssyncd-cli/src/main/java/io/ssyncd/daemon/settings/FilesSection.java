@@ -61,16 +61,16 @@ final class FilesSection {
       files.wrong("sets", "has more than the maximum of " + FileSet.MAX_SETS + " file sets");
     }
     if (!sets.isEmpty() && log != null && TransportSecuritySettings.isUnencryptedOnNetwork(log)) {
-      reportUnencrypted(files, plainText);
+      reportUnencryptedReplication(files, plainText);
     }
     files.reportUnknownKeys();
     return sets;
   }
 
-  private void reportUnencrypted(ConfigSection files, boolean plainText) {
+  private void reportUnencryptedReplication(ConfigSection files, boolean plainText) {
     if (plainText) {
       warnings.add(
-          WarningCatalogue.FILES_PLAIN_TEXT.with(
+          WarningCatalogue.FILES_PLAIN_TEXT.createWarning(
               "File sets are replicated without encryption. Anyone who can capture that traffic can"
                   + " read the files, including private keys, and anyone who can modify it can"
                   + " become root on every member. Configure cluster.tls."));
@@ -167,7 +167,7 @@ final class FilesSection {
           .ifPresent(
               why ->
                   warnings.add(
-                      WarningCatalogue.FILES_PROGRAM.with(
+                      WarningCatalogue.FILES_PROGRAM.createWarning(
                           "The program in " + set.qualifiedName(key) + " cannot be run: " + why)));
     }
     return command;

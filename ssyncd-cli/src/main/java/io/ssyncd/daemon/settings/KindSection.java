@@ -46,7 +46,7 @@ record KindSection(
       return Optional.empty();
     }
     return Optional.of(
-        WarningCatalogue.SECTION_NOT_ENABLED.with(
+        WarningCatalogue.SECTION_NOT_ENABLED.createWarning(
             "The section %1$s lacks enabled = true, so this member does not replicate %1$s records automatically. Set %1$s.enabled = true to replicate them, or false to silence this warning."
                 .formatted(kind.word())));
   }

@@ -51,7 +51,7 @@ final class LegacySection {
     listen.ifPresent(
         at ->
             warnings.add(
-                WarningCatalogue.OLD_BACKUPS.with(
+                WarningCatalogue.OLD_BACKUPS.createWarning(
                     "Any client in "
                         + allow
                         + " that connects to "

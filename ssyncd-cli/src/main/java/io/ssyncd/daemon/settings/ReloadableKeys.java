@@ -23,7 +23,7 @@ public final class ReloadableKeys {
    * a restart. These are the keys below {@code follower}, {@code cluster.members}, and the section
    * of each record type, such as {@code http}.
    */
-  public static String nodeKeyPattern() {
+  public static String replicationKeyPattern() {
     return RecordKinds.all().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
@@ -44,7 +44,7 @@ public final class ReloadableKeys {
    * @param path the key as written in the documentation, with placeholders such as {@code NAME}
    */
   static boolean isReloadable(String path) {
-    return Stream.of(HOOKS, CONTROL, METRICS, nodeKeyPattern(), fileSetKeyPattern("NAME"))
+    return Stream.of(HOOKS, CONTROL, METRICS, replicationKeyPattern(), fileSetKeyPattern("NAME"))
         .anyMatch(path::matches);
   }
 }

@@ -126,13 +126,13 @@ final class ReplicatedPathValidator {
       return Optional.of(
           "is in a virtual file system of the kernel (" + real + "), which cannot be replicated");
     }
-    if (overlap(path, dataDirectory)) {
+    if (pathsOverlap(path, dataDirectory)) {
       return Optional.of("overlaps with data-dir, " + dataDirectory);
     }
     Map<String, Path> all = new LinkedHashMap<>(protectedFiles);
     programs.forEach((key, program) -> all.put("its own " + key + " program", program));
     for (Map.Entry<String, Path> each : all.entrySet()) {
-      if (contains(path, each.getValue())) {
+      if (directoryContains(path, each.getValue())) {
         return Optional.of(
             "must not contain "
                 + each.getKey()
@@ -142,7 +142,7 @@ final class ReplicatedPathValidator {
       }
     }
     for (Map.Entry<String, Path> other : reservedPaths.entrySet()) {
-      if (overlap(path, other.getValue())) {
+      if (pathsOverlap(path, other.getValue())) {
         return Optional.of("overlaps with " + other.getKey() + ", " + other.getValue());
       }
     }
@@ -150,11 +150,11 @@ final class ReplicatedPathValidator {
     return Optional.empty();
   }
 
-  private static boolean overlap(Path one, Path other) {
-    return contains(one, other) || contains(other, one);
+  private static boolean pathsOverlap(Path one, Path other) {
+    return directoryContains(one, other) || directoryContains(other, one);
   }
 
-  private static boolean contains(Path directory, Path file) {
+  private static boolean directoryContains(Path directory, Path file) {
     return file.startsWith(directory)
         || resolveSymlinks(file).startsWith(resolveSymlinks(directory));
   }

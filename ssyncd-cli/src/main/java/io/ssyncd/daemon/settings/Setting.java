@@ -18,7 +18,7 @@ public record Setting(String path, String type, String fallback, boolean require
   }
 
   /** Returns the first component of the path, or an empty string for a top-level key. */
-  public String section() {
+  public String topLevelSectionName() {
     int dot = path.indexOf('.');
     return dot < 0 ? "" : path.substring(0, dot);
   }

@@ -95,7 +95,7 @@ public record Settings(
     public List<Warning> warnings() {
       return mode.contains(PosixFilePermission.OTHERS_WRITE)
           ? List.of(
-              WarningCatalogue.CONTROL_OPEN.with(
+              WarningCatalogue.CONTROL_OPEN.createWarning(
                   "control.mode lets every user on this host control the cluster and delete its"
                       + " records. Remove the write permission for others."))
           : List.of();

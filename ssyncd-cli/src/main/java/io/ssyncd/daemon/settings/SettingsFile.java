@@ -108,7 +108,7 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void recordRequestedKeys(ConfigObject file, ConfigKeyRecorder keyRecorder) {
+  static void recordKeysReadByParser(ConfigObject file, ConfigKeyRecorder keyRecorder) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
         reader.readSettings(

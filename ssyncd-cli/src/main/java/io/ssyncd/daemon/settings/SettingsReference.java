@@ -39,7 +39,7 @@ public final class SettingsReference {
 
   /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
-    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = requestedKeys();
+    Map<String, ConfigKeyRecorder.KeySpec> keySpecs = keysReadByParser();
     keySpecs.putAll(SettingTypeOverrides.all());
     List<Setting> all = new ArrayList<>();
     SettingDescriptions.all()
@@ -58,13 +58,13 @@ public final class SettingsReference {
    * Returns the keys that the configuration parser reads, indexed by their path below {@code
    * ssyncd}.
    */
-  static Map<String, ConfigKeyRecorder.KeySpec> requestedKeys() {
+  static Map<String, ConfigKeyRecorder.KeySpec> keysReadByParser() {
     ConfigKeyRecorder keys = new ConfigKeyRecorder();
     Config file = ConfigFactory.parseString(SAMPLE_CONFIG);
     for (Kind kind : RecordKinds.all().keySet()) {
-      file = file.withValue("ssyncd." + kind.word(), sampleSection(kind));
+      file = file.withValue("ssyncd." + kind.word(), loadSampleConfigSection(kind));
     }
-    SettingsFile.recordRequestedKeys(file.root(), keys);
+    SettingsFile.recordKeysReadByParser(file.root(), keys);
     Map<String, ConfigKeyRecorder.KeySpec> keySpecs = new java.util.TreeMap<>();
     keys.leafKeys()
         .forEach((path, spec) -> keySpecs.put(path.replaceFirst("^ssyncd\\.", ""), spec));
@@ -76,7 +76,7 @@ public final class SettingsReference {
    * Loads the resource {@code /ssyncd/KIND.conf} of a record kind. The resource lists each key of
    * that kind's section once, with a comment that describes the key.
    */
-  private static ConfigObject sampleSection(Kind kind) {
+  private static ConfigObject loadSampleConfigSection(Kind kind) {
     return ConfigFactory.parseResources(
             SettingsReference.class,
             "/ssyncd/" + kind.word() + ".conf",
@@ -90,7 +90,7 @@ public final class SettingsReference {
    */
   static Map<String, String> descriptions(Kind kind) {
     Map<String, String> texts = new LinkedHashMap<>();
-    collectDescriptions(kind.word(), sampleSection(kind), texts);
+    collectDescriptions(kind.word(), loadSampleConfigSection(kind), texts);
     return texts;
   }
 

@@ -110,10 +110,13 @@ final class TransportSecuritySettings {
     }
     try {
       Credentials credentials = Credentials.load(files, self);
-      files.exposure().ifPresent(text -> warnings.add(WarningCatalogue.KEY_READABLE.with(text)));
+      files
+          .exposure()
+          .ifPresent(text -> warnings.add(WarningCatalogue.KEY_READABLE.createWarning(text)));
       credentials
           .endsSoon(Instant.now())
-          .ifPresent(text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.with(text)));
+          .ifPresent(
+              text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.createWarning(text)));
     } catch (CredentialsException e) {
       rethrowIfDiskError(e);
       tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
@@ -128,7 +131,7 @@ final class TransportSecuritySettings {
     // configuration is valid only if all members resolve to loopback addresses, so a timeout would
     // wrongly reject it.
     boolean loopback =
-        allOnLoopback(
+        areAllMembersOnLoopback(
             members, tlsSectionPresent ? HostLookup::await : HostLookup::awaitWithoutTimeout);
     if (!tlsSectionPresent && !loopback) {
       cluster.wrong(
@@ -147,7 +150,7 @@ final class TransportSecuritySettings {
             : "Members communicate in plain text, so anyone with access to the network path can"
                 + " read or modify sessions. Configure cluster.tls.";
     warnings.add(
-        WarningCatalogue.PLAIN_TEXT.with(
+        WarningCatalogue.PLAIN_TEXT.createWarning(
             cluster.has("key-file") ? text : text + IMPERSONATION_WARNING));
   }
 
@@ -155,7 +158,7 @@ final class TransportSecuritySettings {
    * Returns whether members communicate in plain text and at least one has a non-loopback address.
    */
   static boolean isUnencryptedOnNetwork(LogConfig log) {
-    return log.tls().isEmpty() && !allOnLoopback(log.members(), HostLookup::await);
+    return log.tls().isEmpty() && !areAllMembersOnLoopback(log.members(), HostLookup::await);
   }
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
@@ -165,7 +168,7 @@ final class TransportSecuritySettings {
     }
   }
 
-  private static boolean allOnLoopback(
+  private static boolean areAllMembersOnLoopback(
       SortedMap<String, LogConfig.MemberAddress> members,
       Function<HostLookup, HostLookup.Result> wait) {
     // Start all lookups before waiting for any, so that their timeouts overlap.

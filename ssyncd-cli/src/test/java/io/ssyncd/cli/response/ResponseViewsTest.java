@@ -21,14 +21,14 @@ class ResponseViewsTest {
     assertThat(status.hasQuorum()).isFalse();
     assertThat(status.stateSince()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
-    assertThat(status.standbySyncs()).isEmpty();
+    assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.sinkForSourceAt(3).hasLastError()).isFalse();
+    assertThat(status.sinkStatusAtSourceIndex(3).hasLastError()).isFalse();
   }
 
   @Test
-  void memberInOlderDaemonResponseDefaultsToVoterWithoutReadinessData() throws IOException {
+  void memberDefaultsToVoterWhenOlderDaemonOmitsFields() throws IOException {
     MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
     assertThat(member.isVoter()).isTrue();
     assertThat(member.hasReadiness()).isFalse();
@@ -38,13 +38,13 @@ class ResponseViewsTest {
   }
 
   @Test
-  void nullLeaderMatchesNoMember() throws IOException {
+  void memberNamedNullIsNotLeaderWhenClusterHasNoLeader() throws IOException {
     ClusterView cluster = new ClusterView(json("{'leader':null,'members':[{'name':'null'}]}"));
     assertThat(cluster.isLeader(cluster.members().get(0))).isFalse();
   }
 
   @Test
-  void distinguishesHiddenKeysFromMissingKeys() throws IOException {
+  void distinguishesRedactedSessionKeyFromAbsentKeyField() throws IOException {
     RecordView hidden = new RecordView(json("{'key':null}"));
     assertThat(hidden.hasKey()).isTrue();
     assertThat(hidden.isKeyHidden()).isTrue();
@@ -56,7 +56,7 @@ class ResponseViewsTest {
   }
 
   @Test
-  void mapsKeepDocumentOrder() throws IOException {
+  void removedRecordCountsKeepOrderOfJsonResponse() throws IOException {
     assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedCounts())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }

@@ -30,8 +30,8 @@ class DurationArgumentTest {
   }
 
   @Test
-  void ageRequiresAUnitOfSecondsOrLarger() {
-    DurationArgument.Age age = new DurationArgument.Age();
+  void ageArgumentRejectsBareNumbersAndMilliseconds() {
+    DurationArgument.RecordAgeConverter age = new DurationArgument.RecordAgeConverter();
     assertThat(age.convert("30d")).isEqualTo(Duration.ofDays(30));
     for (String wrong : new String[] {"30", "300ms", "", "9999999d"}) {
       assertThatThrownBy(() -> age.convert(wrong)).isInstanceOf(TypeConversionException.class);

@@ -16,7 +16,7 @@ class ComparisonTextTest {
   }
 
   @Test
-  void digestPrintsOneLinePerScope() throws Exception {
+  void digestCommandPrintsOneLinePerFarmOrTable() throws Exception {
     String text =
         DigestCommand.formatReport(
             new DigestResponse(

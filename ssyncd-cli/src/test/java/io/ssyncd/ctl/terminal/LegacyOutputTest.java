@@ -36,7 +36,7 @@ class LegacyOutputTest {
   @TempDir Path dir;
 
   @Test
-  void startHttpCommandPrintsServiceStartedMessageOnlyForFirstFarm() throws Exception {
+  void printsServiceStartedOnlyWhenFirstHttpFarmStarts() throws Exception {
     assertThat(
             stdout(
                 (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true)),
@@ -122,7 +122,7 @@ class LegacyOutputTest {
   }
 
   @Test
-  void commandsWithEmptyResultMatchLegacyOutput() throws Exception {
+  void outputMatchesLegacyToolWhenCommandReturnsNoRecords() throws Exception {
     ControlRequestDispatcher done =
         (request, reply) -> reply.sendResult(0, resultWithFirstFlag(true));
     assertThat(stdout(done, "start", "recent")).isEqualTo(capturedStdout("start recent", 0));

@@ -64,7 +64,7 @@ class DatasetTextTest {
   }
 
   @Test
-  void dryRunOfDropPrintsWouldDestroy() throws IOException {
+  void dataDropDryRunPrintsWhatWouldBeDestroyed() throws IOException {
     assertThat(
             DatasetText.formatDropResult(
                 new DataActionResponse(

@@ -44,7 +44,7 @@ class FileSetTextTest {
   }
 
   @Test
-  void statusStartsWithWhetherAllMembersAreEqual() throws Exception {
+  void firstStatusLineSaysWhetherAllMembersHaveSameFiles() throws Exception {
     JsonNode status =
         json(
             "{'sets': [{'name': 'haproxy', 'path': '/etc/haproxy', 'equal': false, 'current': {"

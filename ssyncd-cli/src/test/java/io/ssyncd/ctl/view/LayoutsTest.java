@@ -182,7 +182,7 @@ class LayoutsTest {
   }
 
   @Test
-  void degradedHeadlineDistinguishesOutageFromLostStickiness() {
+  void statusSaysWhetherFailoverWouldFailRequestsOrMoveClients() {
     ObjectNode status = readyStatus();
     addReadinessProblem(status, 1, "http f1", "state-lost");
     assertThat(headline(status, ExitCode.DEGRADED))
@@ -198,7 +198,7 @@ class LayoutsTest {
   }
 
   @Test
-  void noQuorumHeadlineDistinguishesBlockedPortFromMissingVoters() {
+  void statusBlamesClusterPortOrUnreachableVotersWhenQuorumIsLost() {
     ObjectNode status = readyStatus().put("quorum", false);
     assertThat(headline(status, ExitCode.NO_QUORUM))
         .startsWith("NO QUORUM")
@@ -209,7 +209,7 @@ class LayoutsTest {
   }
 
   @Test
-  void standbyStatusShowsVipHolderAndHidesVrrpFaultCausedByTrackFile() {
+  void statusShowsVipHolderAndHidesExpectedVrrpFaultOnStandby() {
     ObjectNode status = readyStatus().put("node", "lb2");
     member(status, 0).put("holdsVip", true).put("lastContactMs", 2500);
     ObjectNode keepalived = status.putObject("keepalived").put("vip", "elsewhere");
@@ -241,9 +241,9 @@ class LayoutsTest {
         .put("records", 100);
     top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
     assertThat(
-            TopText.format(
+            TopScreenFormatter.format(
                 new TopResponse(top),
-                ReplicationRates.between(new TopResponse(top), new TopResponse(top)),
+                ReplicationRates.computeFromSamples(new TopResponse(top), new TopResponse(top)),
                 24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
@@ -276,7 +276,7 @@ class LayoutsTest {
   }
 
   @Test
-  void healthyStatusHeadlineWarnsThatFailoverMayLoseDatasetWrites() {
+  void statusWarnsThatFailoverMayLoseWritesWhenDatasetsExist() {
     ObjectNode status = healthyStatus(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
     assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
@@ -322,7 +322,9 @@ class LayoutsTest {
     three.put("inSync", false);
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three)))
         .startsWith("AT RISK: 2 of 3");
-    assertThat(StatusSummary.describeSync(new StatusResponse(three), ColumnText::abbreviateName))
+    assertThat(
+            StatusSummary.describeReplicaConsistency(
+                new StatusResponse(three), ColumnText::abbreviateName))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
@@ -364,7 +366,9 @@ class LayoutsTest {
     ObjectNode status = healthyStatus(3, 0).put("inSync", false);
     ((ObjectNode) status.path("members").get(1)).put("lagEntries", 2);
 
-    assertThat(StatusSummary.describeSync(new StatusResponse(status), ColumnText::abbreviateName))
+    assertThat(
+            StatusSummary.describeReplicaConsistency(
+                new StatusResponse(status), ColumnText::abbreviateName))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }
@@ -419,7 +423,7 @@ class LayoutsTest {
     ReplicationRates rates =
         new ReplicationRates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
     for (int lines : new int[] {24, 50, 1000}) {
-      String text = TopText.format(new TopResponse(top), rates, lines);
+      String text = TopScreenFormatter.format(new TopResponse(top), rates, lines);
       assertFits80Columns(text);
       assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
@@ -448,9 +452,10 @@ class LayoutsTest {
     ObjectNode later = top.deepCopy();
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
-    ReplicationRates rates = ReplicationRates.between(new TopResponse(top), new TopResponse(later));
+    ReplicationRates rates =
+        ReplicationRates.computeFromSamples(new TopResponse(top), new TopResponse(later));
 
-    String text = TopText.format(new TopResponse(later), rates, 24);
+    String text = TopScreenFormatter.format(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
     assertThat(text)
         .contains("10.0 log entries")
@@ -467,7 +472,9 @@ class LayoutsTest {
     before.putArray("feeds");
     after.putArray("feeds");
 
-    assertThat(ReplicationRates.between(new TopResponse(before), new TopResponse(after)).entries())
+    assertThat(
+            ReplicationRates.computeFromSamples(new TopResponse(before), new TopResponse(after))
+                .entries())
         .isZero();
   }
 

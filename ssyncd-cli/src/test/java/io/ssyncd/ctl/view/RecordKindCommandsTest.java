@@ -84,7 +84,7 @@ class RecordKindCommandsTest {
    * and stay unchanged.
    */
   @Test
-  void writeAllAppendsNftResultAfterLegacyOutput() throws IOException {
+  void writeAllCommandPrintsNftablesResultAfterLegacyLines() throws IOException {
     String legacyOutput =
         "http session data written correclty\nwriting datarecent data written correclty\n";
     ObjectNode report = document().put("result", "ok");
@@ -104,12 +104,14 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void httpFarmNamedAsteriskIsShownLiterallyInsteadOfAsWildcard() {
+  void showsHttpFarmNamedAsteriskLiterally() {
     ObjectNode status = document();
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");
     }
-    assertThat(FeedsText.format(new StatusResponse(status), Instant.EPOCH, 10, Verbosity.VERBOSE))
+    assertThat(
+            FarmAndTableStatusText.format(
+                new StatusResponse(status), Instant.EPOCH, 10, Verbosity.VERBOSE))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 

@@ -25,7 +25,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void groupsWarningsCausedByMissingNftablesTableUnderOneAdviceLine() {
+  void groupsRelatedNftablesWarningsUnderOneAdviceLine() {
     List<Warning> warnings =
         List.of(
             warning("not-ready", "lb1 is not ready", "lb1", "nft"),
@@ -49,7 +49,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void groupsTheWarningsOfAnOldDaemonByCodeAndAddsAdvice() throws IOException {
+  void groupsWarningsByCodeAndAddsAdviceWhenDaemonSendsNone() throws IOException {
     JsonNode old =
         json(
             "[{'code':'lag','text':'lb2'},{'code':'sink-failed','text':'x'},{'code':'lag','text':'lb3'}]");
@@ -73,7 +73,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void countsMembersInMaintenanceByWarningFieldNotText() throws IOException {
+  void countsMemberAsInMaintenanceWhenWarningFieldNamesIt() throws IOException {
     String status =
         "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";

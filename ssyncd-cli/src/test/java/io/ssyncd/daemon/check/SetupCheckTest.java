@@ -44,7 +44,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void warnsAboutLoopbackWithRemoteMembersAndAboutNonLocalAddress() throws SettingsException {
+  void warnsWhenMemberAddressIsWronglyLoopbackOrNotLocal() throws SettingsException {
     assertThat(findings("127.0.1.1", "203.0.113.2")).containsExactly("address-loopback lb1");
     assertThat(findings("203.0.113.1", "127.0.1.1"))
         .containsExactly("address-not-local lb1", "address-loopback lb2");
@@ -52,7 +52,7 @@ class SetupCheckTest {
   }
 
   @Test
-  void warnsWhenSectionOmitsEnabledButNotWhenExplicitlyDisabled() throws SettingsException {
+  void warnsWhenNftOrRecentSectionLacksEnabledKey() throws SettingsException {
     assertThat(
             onLoopback("nft.maps = [\"inet shop clients\"], recent.tables = [\"_*\"]").warnings())
         .extracting(Warning::code)

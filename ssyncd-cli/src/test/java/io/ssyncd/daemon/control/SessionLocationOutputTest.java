@@ -70,7 +70,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void legacyListingShowsPositionsOrRawIdsForUnknownServices() throws Exception {
+  void legacyListingShowsServiceIndexOrRawIdIfServiceIsUnknown() throws Exception {
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     items("show", "kind", "http").forEach(new LegacyListingWriter(text::writeBytes)::writeSession);
 
@@ -117,7 +117,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void topReportsPositionAndPortOfEachBackend() throws Exception {
+  void topCommandReportsPoundIndexAndPortOfEachBackend() throws Exception {
     assertThat(result("top", "", "").path("backends"))
         .map(SessionLocationOutputTest::formatLocation)
         .containsExactly(

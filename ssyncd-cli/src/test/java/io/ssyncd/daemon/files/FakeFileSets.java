@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.files;
 
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * the calls it receives.
  */
 final class FakeFileSets implements FileSets {
-  List<Dismissal> dismissals = List.of();
+  List<ConflictDismissalResult> dismissals = List.of();
   static final Hash MANIFEST = Hash.of(new byte[0]);
 
   FileSet set;
@@ -105,7 +105,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restoreLastKnown(String name) {
+  public CompletableFuture<FileSetVersion> restoreLastStoredVersion(String name) {
     receivedCalls.add("last known " + name);
     return nextResult;
   }
@@ -143,7 +143,7 @@ final class FakeFileSets implements FileSets {
   public void close() {}
 
   @Override
-  public CompletableFuture<List<Dismissal>> dismiss(String set) {
+  public CompletableFuture<List<ConflictDismissalResult>> dismissConflictCopies(String set) {
     return CompletableFuture.completedFuture(dismissals);
   }
 

@@ -14,7 +14,7 @@ import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetStatus.MemberCopyStatus;
 import io.ssyncd.files.FileSetVersion.State;
@@ -46,12 +46,12 @@ class FileSetCommandsTest {
 
   @TempDir Path dir;
   private FakeFileSets sets;
-  private FileSetServicePart part;
+  private FileSetDaemonIntegration part;
 
   @BeforeEach
   void open() throws IOException {
     sets = new FakeFileSets(makeWorldReadable(Files.createDirectory(dir.resolve("web"))));
-    part = new FileSetServicePart(sets);
+    part = new FileSetDaemonIntegration(sets);
   }
 
   /**
@@ -110,11 +110,14 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void dismissAsksForARetryIfAMemberDidNotRespond() throws Exception {
-    sets.dismissals = List.of(new Dismissal("lb1", 2, null));
+  void filesDismissExitsWithTryAgainWhenMemberIsUnreachable() throws Exception {
+    sets.dismissals = List.of(new ConflictDismissalResult("lb1", 2, null));
     assertThat(sendRequest(OPERATOR, "files-dismiss", request()).exit).isZero();
 
-    sets.dismissals = List.of(new Dismissal("lb1", 2, null), new Dismissal("lb2", 1, "down"));
+    sets.dismissals =
+        List.of(
+            new ConflictDismissalResult("lb1", 2, null),
+            new ConflictDismissalResult("lb2", 1, "down"));
     RecordingReply reply = sendRequest(OPERATOR, "files-dismiss", request());
     assertThat(reply.exit).isEqualTo(ExitCode.TRY_AGAIN);
     assertThat(reply.result.at("/members/1/error").asText()).isEqualTo("down");
@@ -131,18 +134,21 @@ class FileSetCommandsTest {
   void failedCheckIsPermanentErrorButConflictIsRetryable() throws Exception {
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(RefusedException.Reason.CHECK, "lb2: line 7: no such backend"));
+            new RefusedException(
+                RefusedException.RefusalReason.CHECK, "lb2: line 7: no such backend"));
     RecordingReply refused = sendRequest(ROOT, "files-write", request());
     assertThat(refused.exit).isEqualTo(ExitCode.REFUSED);
     assertThat(refused.error).isEqualTo("lb2: line 7: no such backend");
 
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(RefusedException.Reason.CONFLICT, "version 9 of lb2 came first"));
+            new RefusedException(
+                RefusedException.RefusalReason.CONFLICT, "version 9 of lb2 came first"));
     assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
     sets.nextResult =
         CompletableFuture.failedFuture(
-            new RefusedException(RefusedException.Reason.BUSY, "a.pem is still being written"));
+            new RefusedException(
+                RefusedException.RefusalReason.BUSY, "a.pem is still being written"));
     assertThat(sendRequest(ROOT, "files-write", request()).exit).isEqualTo(ExitCode.TRY_AGAIN);
 
     sets.nextResult = CompletableFuture.failedFuture(new LogUnavailableException("no majority"));
@@ -238,7 +244,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void diffMarksBinaryAndLargeFilesAsHidden() throws Exception {
+  void diffOmitsContentOfBinaryAndLargeFiles() throws Exception {
     sets.current = version(7, 0, State.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("gone", 0644, "x\n"))));
     sets.trees.put(
@@ -358,7 +364,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void explainsConfigurationWhenNoFileSetsExist() throws Exception {
+  void errorNamesRequiredSettingWhenNoFileSetIsConfigured() throws Exception {
     assertThat(NoFileSetsHandler.handlersByName())
         .containsOnlyKeys(part.controlHandlers().keySet());
     RecordingReply reply = new RecordingReply(VIEWER);

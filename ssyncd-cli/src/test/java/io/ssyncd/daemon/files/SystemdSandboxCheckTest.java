@@ -31,20 +31,22 @@ class SystemdSandboxCheckTest {
   @Test
   void warnsAboutReadOnlyPathAndMissingCapabilities() {
     SystemdSandboxCheck unit = new SystemdSandboxCheck(STRICT, path -> path.startsWith("/etc"));
-    assertThat(unit.findRestriction(CHECKED).orElseThrow())
+    assertThat(unit.checkForMissingPrivileges(CHECKED).orElseThrow())
         .returns("files-sandbox", Warning::code)
         .extracting(Warning::text)
         .asString()
         .contains("file set web", "/etc/web is read-only", "CAP_SYS_ADMIN");
-    assertThat(unit.findRestriction(set(ETC, List.of())).orElseThrow().text())
+    assertThat(unit.checkForMissingPrivileges(set(ETC, List.of())).orElseThrow().text())
         .doesNotContain("CAP_");
   }
 
   @Test
   void noWarningWhenSystemdSandboxPermitsTheFileSet() {
-    assertThat(new SystemdSandboxCheck(WITH_SETS, path -> false).findRestriction(CHECKED))
+    assertThat(new SystemdSandboxCheck(WITH_SETS, path -> false).checkForMissingPrivileges(CHECKED))
         .isEmpty();
-    assertThat(new SystemdSandboxCheck(STRICT, path -> false).findRestriction(set(ETC, List.of())))
+    assertThat(
+            new SystemdSandboxCheck(STRICT, path -> false)
+                .checkForMissingPrivileges(set(ETC, List.of())))
         .isEmpty();
   }
 
@@ -52,7 +54,9 @@ class SystemdSandboxCheckTest {
   @Test
   void noWarningForWritableOrMissingDirectory(@TempDir Path dir) {
     for (Path path : List.of(dir, dir.resolve("missing"))) {
-      assertThat(SystemdSandboxCheck.forCurrentProcess().findRestriction(set(path, List.of())))
+      assertThat(
+              SystemdSandboxCheck.forCurrentProcess()
+                  .checkForMissingPrivileges(set(path, List.of())))
           .isEmpty();
     }
   }

@@ -112,7 +112,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void datasetWritableHookGetsDatasetNameAndNeverRunsAfterStepDownBegins() throws Exception {
+  void dataLiveHookReceivesDatasetNameAndIsSkippedAfterStepDown() throws Exception {
     String program = script("tell", "echo $1 $SSYNCD_EVENT $SSYNCD_SET >> " + dir + "/out");
     commands.put(HookEvent.DATA_LIVE, List.of(program, "own"));
     commands.put(HookEvent.ANY, List.of(program, "any"));
@@ -127,7 +127,7 @@ class HookRunnerTest {
 
   /** A removed hook never runs again, so a warning about its failure would never be cleared. */
   @Test
-  void noWarningForHookRemovedWhileRunning() throws Exception {
+  void doesNotWarnWhenHookFailsAfterRemovalFromConfiguration() throws Exception {
     String program =
         script(
             "slow",

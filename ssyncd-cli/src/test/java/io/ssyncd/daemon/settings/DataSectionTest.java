@@ -48,7 +48,7 @@ class DataSectionTest {
   }
 
   @Test
-  void explicitDefaultsEqualOmittedSettings() throws Exception {
+  void omittedSettingsTakeTheirDefaultValues() throws Exception {
     String sets =
         """
         sets {
@@ -92,7 +92,7 @@ class DataSectionTest {
   }
 
   @Test
-  void datasetsMayShareOneCopiesLocation() throws Exception {
+  void datasetsMayStoreReplicasInSameLocation() throws Exception {
     String sets =
         """
         sets.a { zfs = t/www, copies = t/c }, sets.b { zfs = t/www2, copies = t/c }
@@ -102,7 +102,7 @@ class DataSectionTest {
   }
 
   @Test
-  void unreplicatedSettingCoversSubdirectories() throws Exception {
+  void pathListedAsUnreplicatedIncludesItsSubdirectories() throws Exception {
     Dataset set =
         read("sets.a { zfs = t/a, copies = t/c, unreplicated = [var/cache/] }").sets().get(0);
 

@@ -59,7 +59,7 @@ class LegacySectionTest {
   }
 
   @Test
-  void rejectsLegacyListenerOnRaftPortOrWithoutRestrictiveAllowList() {
+  void rejectsLegacyListenerThatUsesRaftPortOrAllowsAllAddresses() {
     assertRejected(
         "legacy { listen = \"127.0.0.9:7777\", allow = [\"10.0.0.2\"] }", "legacy.listen", "7777");
     assertRejected("legacy { listen = \"127.0.0.1:7779\" }", "legacy.allow", "is missing");

@@ -71,7 +71,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void recordedConfigFilesCoverEveryKeyOfEachPastRelease(String release) throws Exception {
+  void configFixturesSetEveryKeyOfEachPastRelease(String release) throws Exception {
     List<List<String>> set = new ArrayList<>();
     for (Path config : ReleasedConfigs.listConfigFiles(baseline(release))) {
       ConfigFactory.parseFile(config.toFile())

@@ -326,7 +326,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void fsyncIsTheDefaultAndNeedsNoWarning() throws Exception {
+  void raftLogUsesFsyncByDefaultWithoutWarning() throws Exception {
     Settings settings = SettingsFile.read(file(MINIMAL_CONFIG));
     assertThat(settings.node().log().durability()).isEqualTo(Durability.FSYNC);
     assertThat(settings.warnings()).isEmpty();
@@ -401,7 +401,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void errorInSubstitutedValueReportsItsOwnLine() {
+  void errorReportsLineOfKeyThatUsesHoconSubstitution() {
     String secured =
         MINIMAL_CONFIG.replace(
             "tls { enabled = false }",

@@ -15,7 +15,7 @@ class SettingsReferenceTest {
   void everySettingHasADescription() {
     assertThat(SettingDescriptions.all().keySet())
         .as("keys of SettingDescriptions, and keys that the daemon asks a file for")
-        .containsExactlyInAnyOrderElementsOf(SettingsReference.requestedKeys().keySet());
+        .containsExactlyInAnyOrderElementsOf(SettingsReference.keysReadByParser().keySet());
     assertThat(SettingDescriptions.all().values())
         .allSatisfy(text -> assertThat(text).hasSizeGreaterThan(10).matches(".*[.,]"));
   }
@@ -47,11 +47,11 @@ class SettingsReferenceTest {
   }
 
   private static Map<String, ConfigKeyRecorder.KeySpec> keys() {
-    return SettingsReference.requestedKeys();
+    return SettingsReference.keysReadByParser();
   }
 
   @Test
-  void optionalKeysShowNoInventedDefault() {
+  void referenceShowsNoDefaultWhenKeyHasNone() {
     assertThat(setting("recent.policies.GLOB.seconds").fallback()).isEmpty();
     assertThat(setting("http.farms.FARM.poundctl.program").fallback()).isEmpty();
     assertThat(setting("nft.from-recent.MAP.seconds").required()).isTrue();

@@ -61,7 +61,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
     this.applications = applications;
   }
 
-  private DatasetSupervisor requireStarted() {
+  private DatasetSupervisor requireRunningSupervisor() {
     return Objects.requireNonNull(supervisor, "dataset replication has not started yet");
   }
 
@@ -78,27 +78,28 @@ public final class DatasetClusterService implements ClusterService, Datasets {
             logConfig.self().witness() ? List.of() : config.sets(),
             drivers,
             applications);
-    requireStarted().start();
+    requireRunningSupervisor().start();
   }
 
   @Override
   public Generation startReplication(String set, boolean force) throws IOException {
-    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).startReplication(force));
+    return BlockingWaits.awaitResult(
+        requireRunningSupervisor().requireWorker(set).startReplication(force));
   }
 
   @Override
   public Generation takeSnapshot(String set) throws IOException {
-    return requireStarted().takeSnapshotOnLeader(set).newest();
+    return requireRunningSupervisor().takeSnapshotOnLeader(set).newest();
   }
 
   @Override
   public Generation pull(String set) throws IOException {
-    return BlockingWaits.awaitResult(requireStarted().requireWorker(set).submitPull());
+    return BlockingWaits.awaitResult(requireRunningSupervisor().requireWorker(set).submitPull());
   }
 
   @Override
   public List<String> dropPreservedCopy(String name, boolean dryRun) throws IOException {
-    for (DatasetWorker worker : requireStarted().workers.values()) {
+    for (DatasetWorker worker : requireRunningSupervisor().workers.values()) {
       if (worker.diskStatus().preservedCopies().contains(name)) {
         return BlockingWaits.awaitResult(worker.submitDropPreservedCopy(name, dryRun));
       }
@@ -112,20 +113,20 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public List<DatasetStatus> status() {
-    return requireStarted().view.datasetNames().stream()
-        .map(requireStarted().view::status)
+    return requireRunningSupervisor().view.datasetNames().stream()
+        .map(requireRunningSupervisor().view::status)
         .toList();
   }
 
   @Override
   public List<Warning> warnings() {
-    return requireStarted().warnings();
+    return requireRunningSupervisor().warnings();
   }
 
   @Override
   public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
     return CompletableFuture.allOf(
-        requireStarted().workers.values().stream()
+        requireRunningSupervisor().workers.values().stream()
             .map(worker -> worker.onPromoted(epoch, fence))
             .toArray(CompletableFuture[]::new));
   }
@@ -145,7 +146,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
             "dataset " + set,
             worker == null
                 ? Readiness.unavailable("the dataset is missing from data.sets on this member")
-                : worker.readiness(
+                : worker.failoverReadiness(
                     catalogue, currentSupervisor.view.hasUnreplicatedParts(set, catalogue)));
       }
     }
@@ -154,8 +155,8 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public long lag(String memberName) {
-    return requireStarted().view.datasetNames().stream()
-        .flatMap(set -> requireStarted().catalogue(set).stream())
+    return requireRunningSupervisor().view.datasetNames().stream()
+        .flatMap(set -> requireRunningSupervisor().catalogue(set).stream())
         .mapToLong(
             now ->
                 now.generations().stream()
@@ -166,12 +167,12 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public CompletionStage<Void> beforeTransfer(String successor) {
-    return runInBackground(() -> requireStarted().prepareSuccessor(successor));
+    return runInBackground(() -> requireRunningSupervisor().awaitSuccessorCatchUp(successor));
   }
 
   @Override
   public CompletionStage<Void> afterTransfer(String successor) {
-    return runInBackground(() -> requireStarted().awaitDatasetsLiveOn(successor));
+    return runInBackground(() -> requireRunningSupervisor().awaitDatasetsLiveOn(successor));
   }
 
   private static CompletionStage<Void> runInBackground(IoTask step) {
@@ -198,7 +199,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Outcome apply(long index, byte[] entry) {
-    return table.apply(entry, requireStarted().cluster.epoch());
+    return table.apply(entry, requireRunningSupervisor().cluster.epoch());
   }
 
   @Override

@@ -42,11 +42,11 @@ final class DatasetCodec {
   private DatasetCodec() {}
 
   /** Writes the fields of a message after its format byte. */
-  interface FieldWriter {
+  interface DatasetFieldWriter {
     void write(DataOutput out) throws IOException;
   }
 
-  static byte[] encodeMessage(FieldWriter fields) {
+  static byte[] encodeMessage(DatasetFieldWriter fields) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     bytes.write(FORMAT);
     try {

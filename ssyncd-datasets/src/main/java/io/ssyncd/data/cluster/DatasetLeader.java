@@ -32,7 +32,7 @@ final class DatasetLeader {
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetApplications applications;
   private final LocalDatasetState state;
-  private volatile @Nullable Term latestTerm;
+  private volatile @Nullable LeadershipTerm latestTerm;
 
   /**
    * The state of making the dataset writable on this member after its election; null before the
@@ -47,7 +47,7 @@ final class DatasetLeader {
    * @param ready completes when the dataset is writable on this member, or at once if replication
    *     of the dataset has not been started
    */
-  record Term(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
+  record LeadershipTerm(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
   DatasetLeader(
       DatasetClusterAccess cluster,
@@ -70,7 +70,7 @@ final class DatasetLeader {
    *     replication of the dataset has not been started
    */
   CompletableFuture<Void> beginTerm(long epoch, WriteOrder.Fence fence) {
-    Term term = new Term(epoch, fence, new CompletableFuture<>());
+    LeadershipTerm term = new LeadershipTerm(epoch, fence, new CompletableFuture<>());
     latestTerm = term;
     if (cluster.catalogue(name) == null) {
       term.ready().complete(null);
@@ -82,8 +82,8 @@ final class DatasetLeader {
    * Returns the current leadership term, or null if this member is not the leader or has already
    * handed the dataset over to a newer leader.
    */
-  @Nullable Term activeTerm() {
-    Term term = latestTerm;
+  @Nullable LeadershipTerm activeTerm() {
+    LeadershipTerm term = latestTerm;
     return term != null && term.fence().holds() && term.epoch() > state.releasedToEpoch
         ? term
         : null;
@@ -97,7 +97,7 @@ final class DatasetLeader {
    * @param scheduleCycle schedules a replication cycle; called once the start is committed to the
    *     Raft log, so that replication continues even if the rest of this method fails
    */
-  Generation start(boolean force, Runnable scheduleCycle) throws IOException {
+  Generation startReplication(boolean force, Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
     DatasetCatalogue before = cluster.catalogue(name);
     if (before != null && !force) {
@@ -107,12 +107,12 @@ final class DatasetLeader {
               + " is already started. Use --force to restart replication from this member's"
               + " data");
     }
-    Term term = requireLeadership();
+    LeadershipTerm term = requireLeadership();
     local.disk.checkHostRequirements();
-    local.disk.recover(term.epoch());
+    local.disk.recoverInterruptedOperations(term.epoch());
     String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
     Generation first =
-        local.takeFirstGeneration(
+        local.takeInitialSnapshot(
             term.epoch(), before == null ? 0 : before.newest().name().number());
     cluster.commit(
         name,
@@ -126,14 +126,14 @@ final class DatasetLeader {
             new TreeMap<>()));
     state.liveEpoch = 0;
     scheduleCycle.run();
-    Generation captured = commitSnapshot(term, SyncMode.ROUTINE);
+    Generation captured = takeAndCommitSnapshot(term, SyncMode.ROUTINE);
     state.diskStatus = local.disk.diskStatus();
     return captured;
   }
 
   /** Commits a snapshot that an operator has requested. */
-  DatasetSnapshotResponse forceSnapshot() throws IOException {
-    Generation captured = commitSnapshot(requireLeadership(), SyncMode.FORCED);
+  DatasetSnapshotResponse takeSnapshotOnRequest() throws IOException {
+    Generation captured = takeAndCommitSnapshot(requireLeadership(), SyncMode.FORCED);
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
     // appears at once.
     state.diskStatus = local.disk.diskStatus();
@@ -146,7 +146,7 @@ final class DatasetLeader {
    *
    * @return the newest snapshot generation, which is the previous one if the data has not changed
    */
-  Generation commitSnapshot(Term term, SyncMode mode) throws IOException {
+  Generation takeAndCommitSnapshot(LeadershipTerm term, SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.epoch() == term.epoch()
         && term.ready().isDone()
@@ -211,9 +211,9 @@ final class DatasetLeader {
     }
   }
 
-  private Term requireLeadership() throws IOException {
+  private LeadershipTerm requireLeadership() throws IOException {
     BlockingWaits.pollUntil(() -> activeTerm() != null || !cluster.link.leads(), PROMOTION_TIMEOUT);
-    Term term = activeTerm();
+    LeadershipTerm term = activeTerm();
     if (term == null) {
       throw new IOException(
           cluster.self

@@ -21,7 +21,7 @@ import java.util.TreeMap;
  *       has no complete snapshot.
  * </ul>
  */
-record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
+record DatasetMemberStatus(int port, SortedMap<String, LocalCopyState> sets) {
   /**
    * The state of one dataset on the reporting member.
    *
@@ -30,7 +30,7 @@ record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
    * @param incomplete whether the dataset is writable on the member and has nested subvolumes or
    *     mounts that are not replicated
    */
-  record State(boolean live, boolean failing, boolean empty, boolean incomplete) {}
+  record LocalCopyState(boolean live, boolean failing, boolean empty, boolean incomplete) {}
 
   Bytes encode() {
     return Bytes.of(
@@ -38,7 +38,7 @@ record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
             out -> {
               out.writeShort(port);
               out.writeByte(sets.size());
-              for (Map.Entry<String, State> set : sets.entrySet()) {
+              for (Map.Entry<String, LocalCopyState> set : sets.entrySet()) {
                 out.writeUTF(set.getKey());
                 out.writeByte(set.getValue().incomplete() ? 2 : set.getValue().live() ? 1 : 0);
                 out.writeByte(set.getValue().empty() ? 2 : set.getValue().failing() ? 1 : 0);
@@ -55,7 +55,7 @@ record DatasetMemberStatus(int port, SortedMap<String, State> sets) {
         String set = in.readUTF();
         int live = in.readUnsignedByte();
         int trouble = in.readUnsignedByte();
-        status.sets.put(set, new State(live > 0, trouble > 0, trouble == 2, live == 2));
+        status.sets.put(set, new LocalCopyState(live > 0, trouble > 0, trouble == 2, live == 2));
       }
       return Optional.of(status);
     } catch (IOException e) {

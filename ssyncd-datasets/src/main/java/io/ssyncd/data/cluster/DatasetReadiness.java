@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DatasetException;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.node.Readiness;
 import java.time.Duration;
 
@@ -56,7 +56,7 @@ final class DatasetReadiness {
     }
     if (state.liveEpoch == 0
         && lastFailure != null
-        && DatasetException.reasonOf(lastFailure) == Reason.BUSY) {
+        && DatasetException.reasonOf(lastFailure) == FailureReason.BUSY) {
       return Readiness.unavailable(
           "the dataset is still in use by a process or a mount (data-busy)");
     }

@@ -58,7 +58,7 @@ final class DatasetStandby {
    *
    * @param scheduleCycle schedules a regular replication cycle, which then runs after the transfer
    */
-  Generation forcePull(Runnable scheduleCycle) throws IOException {
+  Generation pullOnOperatorRequest(Runnable scheduleCycle) throws IOException {
     cluster.awaitReadBarrier();
     Generation newest = cluster.requireCatalogue(name).newest();
     if (cluster.requireCatalogue(name).liveMember().equals(cluster.self)) {
@@ -72,7 +72,7 @@ final class DatasetStandby {
     // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
     // snapshot.
     for (int i = 0; i < 2; i++) {
-      local.disk.recover(cluster.epoch());
+      local.disk.recoverInterruptedOperations(cluster.epoch());
       Generation held = syncReplica(SyncMode.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;

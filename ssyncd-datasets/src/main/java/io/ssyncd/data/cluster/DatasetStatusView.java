@@ -43,7 +43,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         && catalogue.epoch() == cluster.epoch()
         && cluster.isReachable(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), set)
-            .filter(DatasetMemberStatus.State::live)
+            .filter(DatasetMemberStatus.LocalCopyState::live)
             .isPresent();
   }
 
@@ -54,7 +54,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   boolean hasUnreplicatedParts(String set, DatasetCatalogue catalogue) {
     return cluster.isReachable(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), set)
-            .filter(DatasetMemberStatus.State::incomplete)
+            .filter(DatasetMemberStatus.LocalCopyState::incomplete)
             .isPresent();
   }
 
@@ -71,7 +71,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
             .filter(
                 member ->
                     datasetStateOn(member, set)
-                        .filter(DatasetMemberStatus.State::failing)
+                        .filter(DatasetMemberStatus.LocalCopyState::failing)
                         .isPresent())
             .toList(),
         catalogue.map(DatasetCatalogue::origin).orElse(""),
@@ -95,7 +95,9 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     DatasetCatalogue.ReplicaState copy = catalogue.replicas().get(member.name());
     Generation newest = catalogue.newest();
     boolean lost =
-        datasetStateOn(member.name(), set).filter(DatasetMemberStatus.State::empty).isPresent();
+        datasetStateOn(member.name(), set)
+            .filter(DatasetMemberStatus.LocalCopyState::empty)
+            .isPresent();
     if (copy == null || copy.newestComplete() == null || lost) {
       return new DatasetStatus.Replica(
           member.name(), member.reachable(), State.NONE, null, null, newest.totalWrittenBytes());
@@ -118,16 +120,16 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     for (ClusterLink.Member member : cluster.balancers()) {
       if (member.reachable() && datasetStateOn(member.name(), set).isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_DIFFER.with(
+            WarningCatalogue.DATA_DIFFER.createWarning(
                 member.name() + " does not have dataset " + set + " in data.sets",
                 WarningField.MEMBER.withValue(member.name())));
       } else if (member.reachable()
           && !member.self()
           && datasetStateOn(member.name(), set)
-              .filter(DatasetMemberStatus.State::failing)
+              .filter(DatasetMemberStatus.LocalCopyState::failing)
               .isPresent()) {
         all.add(
-            WarningCatalogue.DATA_BEHIND.with(
+            WarningCatalogue.DATA_BEHIND.createWarning(
                 "dataset "
                     + set
                     + ": replication is failing on "
@@ -139,13 +141,13 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     DatasetCatalogue catalogue = cluster.catalogue(set);
     if (catalogue == null) {
       all.add(
-          WarningCatalogue.DATA_NOT_STARTED.with(
+          WarningCatalogue.DATA_NOT_STARTED.createWarning(
               "dataset " + set + " has not been started, so none of its data is replicated"));
       return all;
     }
     if (!isLiveOnLeader(set)) {
       all.add(
-          WarningCatalogue.DATA_NOT_LIVE.with(
+          WarningCatalogue.DATA_NOT_LIVE.createWarning(
               "dataset "
                   + set
                   + " is not live (writable) on the leader. It was last live on "
@@ -162,14 +164,14 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     DatasetCatalogue.ReplicaState known = catalogue.replicas().get(copy.member());
     if (age == null || known == null) {
       return List.of(
-          WarningCatalogue.DATA_BEHIND.with(
+          WarningCatalogue.DATA_BEHIND.createWarning(
               "dataset " + set + ": " + copy.member() + " has no complete replica",
               WarningField.MEMBER.withValue(copy.member())));
     }
     List<Warning> all = new ArrayList<>();
     if (age.compareTo(cluster.config.snapshotInterval().multipliedBy(3).plusMinutes(1)) > 0) {
       all.add(
-          WarningCatalogue.DATA_BEHIND.with(
+          WarningCatalogue.DATA_BEHIND.createWarning(
               "dataset "
                   + set
                   + ": the replica on "
@@ -185,7 +187,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         && left.compareTo(ADVANCE_WARNING) < 0
         && !diskStatus(set).supportsBookmarks()) {
       all.add(
-          WarningCatalogue.DATA_AWAY.with(
+          WarningCatalogue.DATA_AWAY.createWarning(
               "dataset "
                   + set
                   + ": "
@@ -202,12 +204,12 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   private List<Warning> localWarnings(String set) {
     List<Warning> all = new ArrayList<>();
     Optional.ofNullable(workers.get(set))
-        .map(DatasetWorker::failure)
+        .map(DatasetWorker::lastReplicationFailure)
         .ifPresent(failure -> all.add(failureToWarning(set, failure)));
     DatasetDriver.DiskStatus localDiskStatus = diskStatus(set);
     if (!localDiskStatus.preservedCopies().isEmpty()) {
       all.add(
-          WarningCatalogue.DATA_ASIDE.with(
+          WarningCatalogue.DATA_ASIDE.createWarning(
               "dataset "
                   + set
                   + ": this member kept copies of local data that may be missing from the leader's"
@@ -218,7 +220,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     }
     if (!localDiskStatus.unreplicated().isEmpty()) {
       all.add(
-          WarningCatalogue.DATA_NESTED.with(
+          WarningCatalogue.DATA_NESTED.createWarning(
               "dataset "
                   + set
                   + ": these nested subvolumes or mounts are not replicated: "
@@ -228,7 +230,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
       if (!localDiskStatus.strayPaths().isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_STRAY.with(
+            WarningCatalogue.DATA_STRAY.createWarning(
                 "dataset "
                     + set
                     + ": this standby has local files at "
@@ -238,7 +240,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
       }
       if (!localDiskStatus.obstacles().isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_FAILED.with(
+            WarningCatalogue.DATA_FAILED.createWarning(
                 "dataset "
                     + set
                     + " would fail to go live (become writable) on this member: "
@@ -257,9 +259,9 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   private static Warning failureToWarning(String set, Exception failure) {
     String text = "dataset " + set + ": " + failure.getMessage();
     return switch (DatasetException.reasonOf(failure)) {
-      case FULL -> WarningCatalogue.DATA_FULL.with(text);
-      case BUSY -> WarningCatalogue.DATA_BUSY.with(text);
-      default -> WarningCatalogue.DATA_FAILED.with(text);
+      case FULL -> WarningCatalogue.DATA_FULL.createWarning(text);
+      case BUSY -> WarningCatalogue.DATA_BUSY.createWarning(text);
+      default -> WarningCatalogue.DATA_FAILED.createWarning(text);
     };
   }
 
@@ -269,9 +271,9 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         .orElse(DatasetDriver.DiskStatus.UNKNOWN);
   }
 
-  private Optional<DatasetMemberStatus.State> datasetStateOn(String member, String set) {
+  private Optional<DatasetMemberStatus.LocalCopyState> datasetStateOn(String member, String set) {
     return member.equals(cluster.self)
-        ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::state)
+        ? Optional.ofNullable(workers.get(set)).map(DatasetWorker::localCopyState)
         : cluster.lastReportedStatus(member).map(memberStatus -> memberStatus.sets().get(set));
   }
 

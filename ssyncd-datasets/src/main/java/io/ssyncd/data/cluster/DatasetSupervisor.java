@@ -90,15 +90,15 @@ final class DatasetSupervisor {
   private void publishStatusAndWakeWorkers() {
     try {
       long epoch = cluster.epoch();
-      SortedMap<String, DatasetMemberStatus.State> states = new TreeMap<>();
+      SortedMap<String, DatasetMemberStatus.LocalCopyState> states = new TreeMap<>();
       workers.forEach(
           (name, worker) -> {
             worker.replicaUpdater.cancelTransferFromEarlierEpoch(epoch);
-            states.put(name, worker.state());
+            states.put(name, worker.localCopyState());
             if (view.isLiveOnLeader(name)) {
               worker.clearTakeoverFailure();
             }
-            wakeIfChanged(name, worker, epoch);
+            wakeWorkerIfEpochOrSnapshotsChanged(name, worker, epoch);
           });
       cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
       ensureListening();
@@ -114,7 +114,7 @@ final class DatasetSupervisor {
    * Wakes a dataset's worker thread when the leadership changes. On a standby, a change in the
    * leader's list of snapshots also wakes the worker.
    */
-  private void wakeIfChanged(String name, DatasetWorker worker, long epoch) {
+  private void wakeWorkerIfEpochOrSnapshotsChanged(String name, DatasetWorker worker, long epoch) {
     DatasetCatalogue now = cluster.catalogue(name);
     if (now != null) {
       List<Object> observedState =
@@ -139,7 +139,7 @@ final class DatasetSupervisor {
       }
     } catch (IOException e) {
       listenFailure =
-          WarningCatalogue.DATA_PORT.with(
+          WarningCatalogue.DATA_PORT.createWarning(
               "other members cannot pull datasets from this member, because it cannot listen on"
                   + " data.port "
                   + cluster.config.port()
@@ -157,7 +157,7 @@ final class DatasetSupervisor {
                         view.warnings(set).stream()
                             .map(
                                 each ->
-                                    WarningField.SUBJECT.addTo(
+                                    WarningField.SUBJECT.addToWarningIfAbsent(
                                         each, WarningSubjects.ofDataset(set)))))
         .toList();
   }
@@ -190,7 +190,7 @@ final class DatasetSupervisor {
    * Lets the next leader catch up while the datasets are still writable on this member, so that
    * little data remains to transfer during the leadership transfer.
    */
-  void prepareSuccessor(String successor) throws IOException {
+  void awaitSuccessorCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
       boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
@@ -207,7 +207,7 @@ final class DatasetSupervisor {
         }
         cluster.awaitReadBarrier();
       } catch (IOException e) {
-        if (DatasetException.reasonOf(e) == DatasetException.Reason.REFUSED) {
+        if (DatasetException.reasonOf(e) == DatasetException.FailureReason.REFUSED) {
           throw e;
         }
         // Continue with the handover, because a failing disk is a good reason to move leadership

@@ -97,7 +97,7 @@ final class DatasetTakeover {
     if (!wasLiveLocally) {
       // Ask the previous leader to hand over the dataset even if it no longer responds through
       // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
-      pull(catalogue.liveMember(), remote -> remote.requestRelease(epoch, catalogue));
+      pull(catalogue.liveMember(), remote -> remote.requestHandover(epoch, catalogue));
     }
     pullNewest();
     if (newestLocal == null) {
@@ -145,10 +145,10 @@ final class DatasetTakeover {
       } catch (IOException e) {
         if (cluster.epoch() != epoch
             || (newestLocal == null
-                && DatasetException.reasonOf(e) == DatasetException.Reason.FULL)) {
+                && DatasetException.reasonOf(e) == DatasetException.FailureReason.FULL)) {
           throw e;
         }
-        local.disk.recover(epoch);
+        local.disk.recoverInterruptedOperations(epoch);
         newestLocal = findNewestLocalGeneration();
         retryDeadlineNanos =
             retryDeadlineNanos == null

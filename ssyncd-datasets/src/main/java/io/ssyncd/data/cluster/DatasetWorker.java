@@ -3,7 +3,7 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.DatasetApplications;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.data.Generation;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * Owns the thread of one dataset on a balancer. Only this thread changes the dataset on disk. It
  * alternates between regular replication steps and queued requests, so the two never overlap.
  *
- * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotOffers} do the work on this
- * thread. Other threads read the outcome from {@link LocalDatasetState}.
+ * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotOfferProvider} do the work on
+ * this thread. Other threads read the outcome from {@link LocalDatasetState}.
  */
 final class DatasetWorker {
   private static final Logger log = LoggerFactory.getLogger(DatasetWorker.class);
@@ -50,7 +50,7 @@ final class DatasetWorker {
   private final LocalDatasetState state = new LocalDatasetState();
   private final DatasetLeader leader;
   private final DatasetStandby standby;
-  private final SnapshotOffers offers;
+  private final SnapshotOfferProvider offers;
   private final DatasetReadiness readiness;
   private final Thread thread;
   private final BlockingQueue<FutureTask<?>> pendingTasks =
@@ -68,7 +68,7 @@ final class DatasetWorker {
     this.replicaUpdater = new DatasetReplicaUpdater(cluster, local);
     this.leader = new DatasetLeader(cluster, local, replicaUpdater, applications, state);
     this.standby = new DatasetStandby(cluster, local, replicaUpdater, leader, state);
-    this.offers = new SnapshotOffers(cluster, local, leader, state);
+    this.offers = new SnapshotOfferProvider(cluster, local, leader, state);
     this.readiness = new DatasetReadiness(cluster, replicaUpdater, state);
     this.thread = Threads.newDaemon("data-" + name, this::run);
   }
@@ -97,12 +97,12 @@ final class DatasetWorker {
     return ready;
   }
 
-  DatasetMemberStatus.State state() {
-    return state.summary();
+  DatasetMemberStatus.LocalCopyState localCopyState() {
+    return state.toReportedState();
   }
 
   /** Returns the failure of the last replication cycle, or null if it succeeded. */
-  @Nullable Exception failure() {
+  @Nullable Exception lastReplicationFailure() {
     return state.failure;
   }
 
@@ -117,7 +117,7 @@ final class DatasetWorker {
    * @param incomplete whether the leader's copy has nested mounts or subvolumes that are not
    *     replicated
    */
-  Readiness readiness(DatasetCatalogue catalogue, boolean incomplete) {
+  Readiness failoverReadiness(DatasetCatalogue catalogue, boolean incomplete) {
     return readiness.evaluate(catalogue, incomplete);
   }
 
@@ -141,15 +141,15 @@ final class DatasetWorker {
   }
 
   Future<Generation> startReplication(boolean force) {
-    return submit(() -> leader.start(force, this::wake));
+    return submit(() -> leader.startReplication(force, this::wake));
   }
 
   Future<DatasetSnapshotResponse> submitSnapshot() {
-    return submit(leader::forceSnapshot);
+    return submit(leader::takeSnapshotOnRequest);
   }
 
   Future<Generation> submitPull() {
-    return submit(() -> standby.forcePull(this::wake));
+    return submit(() -> standby.pullOnOperatorRequest(this::wake));
   }
 
   Future<List<String>> submitDropPreservedCopy(String preservedCopy, boolean dryRun) {
@@ -163,7 +163,7 @@ final class DatasetWorker {
 
   /**
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
-   * SnapshotOffers#offerNewerGeneration}.
+   * SnapshotOfferProvider#offerNewerGeneration}.
    */
   Future<Optional<OfferedGeneration>> submitOfferRequest(
       String member, @Nullable Generation heldGeneration, @Nullable Generation toResume) {
@@ -172,7 +172,8 @@ final class DatasetWorker {
 
   /**
    * Queues a new leader's handover request for the dataset's worker thread. That thread takes the
-   * dataset offline and offers its final snapshot; see {@link SnapshotOffers#handOverToNewLeader}.
+   * dataset offline and offers its final snapshot; see {@link
+   * SnapshotOfferProvider#handOverToNewLeader}.
    */
   Future<Optional<OfferedGeneration>> submitHandoverRequest(
       long epoch, DatasetCatalogue catalogue) {
@@ -206,13 +207,13 @@ final class DatasetWorker {
     try {
       while (true) {
         if (cycleDue.getAndSet(false) || System.nanoTime() - nextNanos >= 0) {
-          local.disk.beginCycle();
-          Duration pause = stopping ? IDLE_INTERVAL : runCycle();
+          local.disk.beginReplicationCycle();
+          Duration pause = stopping ? IDLE_INTERVAL : runCycleAndGetNextDelay();
           nextNanos = System.nanoTime() + pause.toNanos();
         }
         FutureTask<?> task = pendingTasks.poll(nextNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         if (task != null) {
-          local.disk.beginCycle();
+          local.disk.beginReplicationCycle();
           task.run();
         }
       }
@@ -222,11 +223,11 @@ final class DatasetWorker {
   }
 
   /** Runs one replication cycle, and returns the delay until the next one. */
-  private Duration runCycle() {
+  private Duration runCycleAndGetNextDelay() {
     long epoch = cluster.epoch();
     long began = System.nanoTime();
     try {
-      Duration pause = replicateOnce();
+      Duration pause = snapshotOrPullOnce();
       state.failure = null;
       retryDelay.reset();
       return pause;
@@ -245,13 +246,13 @@ final class DatasetWorker {
       retryDelay.increase();
       // Wait longer after a full disk, because space is freed slowly and each retry would fill the
       // disk again.
-      return DatasetException.reasonOf(e) == Reason.FULL
+      return DatasetException.reasonOf(e) == FailureReason.FULL
           ? MAX_RETRY_DELAY.plusNanos(System.nanoTime() - began)
-          : retryDelay.current();
+          : retryDelay.currentDelay();
     }
   }
 
-  private Duration replicateOnce() throws IOException {
+  private Duration snapshotOrPullOnce() throws IOException {
     if (cluster.catalogue(name) == null) {
       local.disk.checkHostRequirements();
       return IDLE_INTERVAL;
@@ -263,12 +264,12 @@ final class DatasetWorker {
       log.debug("Dataset {}: replication is paused until there is a quorum.", name, e);
       return MIN_RETRY_DELAY;
     }
-    inspectDisk();
-    DatasetLeader.Term now = leader.activeTerm();
+    recoverDiskAndCheckForData();
+    DatasetLeader.LeadershipTerm now = leader.activeTerm();
     try {
       if (now != null) {
         long began = System.nanoTime();
-        leader.commitSnapshot(now, SyncMode.ROUTINE);
+        leader.takeAndCommitSnapshot(now, SyncMode.ROUTINE);
         // Followers expect one snapshot per interval, so shorten the delay by the time that this
         // snapshot took. Still wait at least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
@@ -289,7 +290,7 @@ final class DatasetWorker {
     }
   }
 
-  private void inspectDisk() throws IOException {
+  private void recoverDiskAndCheckForData() throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     try {
       // Check the host's requirements in every cycle on a standby or after a failure. An idle
@@ -298,7 +299,7 @@ final class DatasetWorker {
       if (state.liveEpoch == 0 || state.failure != null) {
         local.disk.checkHostRequirements();
       }
-      local.disk.recover(catalogue.epoch());
+      local.disk.recoverInterruptedOperations(catalogue.epoch());
       // On the current leader, hasData is true even if an operator has replaced the writable
       // dataset with a different one. This keeps the member leader until the operator runs
       // "ssyncdctl data start --force".

@@ -26,7 +26,7 @@ final class FullCopyFallback {
   private int failures;
 
   /** Transfers the offered snapshot to the local disk. */
-  interface Transfer {
+  interface SnapshotTransfer {
     void run(SnapshotOffer offer) throws IOException;
   }
 
@@ -34,7 +34,7 @@ final class FullCopyFallback {
     this.set = set;
   }
 
-  void pull(SnapshotOffer offer, Transfer transfer) throws IOException {
+  void pull(SnapshotOffer offer, SnapshotTransfer transfer) throws IOException {
     boolean full = failures >= MAX_FAILURES;
     if (full) {
       log.warn(

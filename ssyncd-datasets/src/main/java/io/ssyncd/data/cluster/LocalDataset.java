@@ -56,7 +56,7 @@ final class LocalDataset {
     return catalogue.liveId().equals(disk.liveId());
   }
 
-  Generation takeFirstGeneration(long epoch, long after) throws IOException {
+  Generation takeInitialSnapshot(long epoch, long after) throws IOException {
     long nowMs = System.currentTimeMillis();
     long bytes = disk.takeSnapshot(nextGenerationName(epoch, after, disk.snapshots()), null);
     return new Generation(newestSnapshot(disk.snapshots()).orElseThrow(), nowMs, nowMs, bytes);
@@ -82,7 +82,7 @@ final class LocalDataset {
     boolean hasBase = held.stream().anyMatch(each -> each.name().equals(last.name()));
     long bytes = disk.takeSnapshot(next, hasBase ? last.name() : null);
     if (complete && bytes == 0) {
-      disk.prune(Set.of(next), catalogue.incrementalBases());
+      disk.pruneSnapshots(Set.of(next), catalogue.incrementalBases());
       return same;
     }
     return new Generation(
@@ -96,7 +96,7 @@ final class LocalDataset {
    * Takes the writable dataset offline, so that a new leader can take it over. Returns its final
    * snapshot generation, or null if this disk has none.
    */
-  @Nullable Generation releaseToNewLeader(DatasetCatalogue catalogue) throws IOException {
+  @Nullable Generation takeOfflineForNewLeader(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
       takeLiveDatasetOffline(catalogue);
       return findLastTakenGeneration(catalogue);
@@ -143,7 +143,7 @@ final class LocalDataset {
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
       if (disk.takeSnapshot(last, newestSnapshot(held).map(DatasetSnapshot::name).orElse(null))
           == 0) {
-        disk.prune(Set.of(last), catalogue.incrementalBases());
+        disk.pruneSnapshots(Set.of(last), catalogue.incrementalBases());
       }
       disk.convertToReplica(catalogue.epoch());
     }
@@ -193,7 +193,7 @@ final class LocalDataset {
           name,
           to.map(last -> "the local changes made after snapshot " + last.name())
               .orElse("all local data"));
-      disk.rewind(to.map(DatasetSnapshot::name).orElse(null), catalogue.epoch());
+      disk.rollBackReplica(to.map(DatasetSnapshot::name).orElse(null), catalogue.epoch());
     }
   }
 
@@ -221,7 +221,7 @@ final class LocalDataset {
         new HashSet<>(generationsBefore(newestComplete, disk.snapshots()));
     catalogue.generations().forEach(named -> obsolete.remove(named.name()));
     if (!obsolete.isEmpty()) {
-      disk.prune(obsolete, catalogue.incrementalBases());
+      disk.pruneSnapshots(obsolete, catalogue.incrementalBases());
     }
   }
 
@@ -249,13 +249,13 @@ final class LocalDataset {
         .forEach(base -> prunable.remove(base.name()));
     prunable.sort(Comparator.comparing(catalogue.incrementalBases()::contains));
     for (GenerationName oldest : prunable) {
-      disk.prune(Set.of(oldest), catalogue.incrementalBases());
+      disk.pruneSnapshots(Set.of(oldest), catalogue.incrementalBases());
       if (disk.snapshots().size() < held.size()) {
         break;
       }
     }
     throw new DatasetException(
-        DatasetException.Reason.FULL,
+        DatasetException.FailureReason.FULL,
         diskStatus.freeBytes() / 1_000_000
             + " MB of free space is less than data.min-free. Old snapshots are being deleted, and"
             + " replication is paused. If you delete files, the latest snapshots still hold their"

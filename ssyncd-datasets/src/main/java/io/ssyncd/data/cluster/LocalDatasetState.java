@@ -43,10 +43,10 @@ final class LocalDatasetState {
   volatile long releasedToEpoch;
 
   /** Returns the summary that this member publishes to the other members. */
-  DatasetMemberStatus.State summary() {
+  DatasetMemberStatus.LocalCopyState toReportedState() {
     boolean failing = failure != null;
     boolean live = liveEpoch != 0;
-    return new DatasetMemberStatus.State(
+    return new DatasetMemberStatus.LocalCopyState(
         live, failing, failing && !hasData, live && !diskStatus.unreplicated().isEmpty());
   }
 }

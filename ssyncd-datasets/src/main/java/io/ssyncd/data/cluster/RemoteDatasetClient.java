@@ -84,7 +84,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Asks the member on which the dataset was live to take it offline for the leader of {@code
    * epoch}. Returns that member's final snapshot generation, if any, ready to be pulled.
    */
-  Optional<OfferedGeneration> requestRelease(long epoch, DatasetCatalogue catalogue)
+  Optional<OfferedGeneration> requestHandover(long epoch, DatasetCatalogue catalogue)
       throws IOException {
     return sendRequestAndReadOffer(
         encodeRequest(
@@ -139,7 +139,7 @@ final class RemoteDatasetClient implements AutoCloseable {
         });
   }
 
-  private byte[] encodeRequest(int kind, DatasetCodec.FieldWriter rest) {
+  private byte[] encodeRequest(int kind, DatasetCodec.DatasetFieldWriter rest) {
     return DatasetCodec.encodeMessage(
         out -> {
           out.writeByte(kind);

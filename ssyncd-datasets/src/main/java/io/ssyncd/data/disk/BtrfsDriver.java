@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code www@ssyncd-7-812}: a generation
  *   <li>{@code www@ssyncd-7-813.partial}: an empty file that marks that generation as incomplete
  *   <li>{@code www.down}: the live subvolume while it is offline
- *   <li>{@code www.retired-4711}: the former live subvolume; see {@link RetiredSubvolume}
+ *   <li>{@code www.retired-4711}: the former live subvolume; see {@link SubvolumeQuarantine}
  *   <li>{@code www.lost-7}: a preserved copy; its earlier generations are {@code
  *       www.lost-7@ssyncd-...}
  * </ul>
@@ -52,7 +52,7 @@ final class BtrfsDriver implements DatasetDriver {
   private final FileSystemCommand btrfs;
   private final BtrfsSubvolumes subvolumes;
   private final BtrfsPreservedCopies preservedCopies;
-  private final RetiredSubvolume retired;
+  private final SubvolumeQuarantine retired;
   private final Path nfsExports;
   private final String prefix;
   private final Path live;
@@ -77,7 +77,7 @@ final class BtrfsDriver implements DatasetDriver {
   private record TakenSnapshot(GenerationName name, GenerationName equalTo, long transaction) {}
 
   BtrfsDriver(Dataset set, FileSystemCommand btrfs) {
-    this(set, btrfs, RetiredSubvolume.QUARANTINE, KernelFileWriters.NFS_EXPORTS);
+    this(set, btrfs, SubvolumeQuarantine.QUARANTINE, KernelFileUsageScanner.NFS_EXPORTS);
   }
 
   BtrfsDriver(Dataset set, FileSystemCommand btrfs, Duration quarantine, Path nfsExports) {
@@ -85,7 +85,7 @@ final class BtrfsDriver implements DatasetDriver {
     this.btrfs = btrfs;
     this.subvolumes = new BtrfsSubvolumes(btrfs);
     this.preservedCopies = new BtrfsPreservedCopies(set, subvolumes);
-    this.retired = new RetiredSubvolume(set, subvolumes, preservedCopies, quarantine);
+    this.retired = new SubvolumeQuarantine(set, subvolumes, preservedCopies, quarantine);
     this.nfsExports = nfsExports;
     this.prefix = set.name() + "@";
     this.live = Path.of(set.live());
@@ -114,7 +114,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void recover(long epoch) throws IOException {
+  public void recoverInterruptedOperations(long epoch) throws IOException {
     if (!Files.exists(copies)) {
       checkHostRequirements();
       Files.createDirectory(
@@ -152,7 +152,7 @@ final class BtrfsDriver implements DatasetDriver {
       if (name.startsWith(prefix) && name.endsWith(PARTIAL_SUFFIX)) {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
-          subvolumes.delete(partial, DeletionProof.forIncompleteData(partial.toString()));
+          subvolumes.delete(partial, SafeToDeleteProof.forIncompleteData(partial.toString()));
         }
         Files.delete(copies.resolve(name));
       }
@@ -161,7 +161,9 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public @Nullable String liveId() throws IOException {
-    return isSubvolume(writablePath()) ? readSubvolumeInfo(writablePath()).id() : null;
+    return isSubvolume(writableSubvolumePath())
+        ? readSubvolumeInfo(writableSubvolumePath()).id()
+        : null;
   }
 
   @Override
@@ -197,7 +199,7 @@ final class BtrfsDriver implements DatasetDriver {
     }
     lastTaken = null;
     preservedCopies.preserve(offlinePath, epoch);
-    rewind(null, epoch);
+    rollBackReplica(null, epoch);
     return readSubvolumeInfo(live).id();
   }
 
@@ -206,26 +208,34 @@ final class BtrfsDriver implements DatasetDriver {
     syncFileSystem();
     return lastTaken == null
         || !lastTaken.equalTo().equals(since)
-        || readSubvolumeInfo(writablePath()).changedTransaction() > lastTaken.transaction();
+        || readSubvolumeInfo(writableSubvolumePath()).changedTransaction()
+            > lastTaken.transaction();
   }
 
   @Override
   public long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
     snapshotInfoCache.remove(name);
     lastTaken = null;
-    if (readSubvolumeInfo(writablePath()).hasReceivedUuid()) {
+    if (readSubvolumeInfo(writableSubvolumePath()).hasReceivedUuid()) {
       // A read-only snapshot would inherit the received UUID, so take a writable snapshot and then
       // make it read-only.
-      createAtomically(
+      createSnapshotAtomically(
           name,
           () -> {
             btrfs.run(
-                "subvolume", "snapshot", writablePath().toString(), snapshotPath(name).toString());
+                "subvolume",
+                "snapshot",
+                writableSubvolumePath().toString(),
+                snapshotPath(name).toString());
             subvolumes.makeReadOnly(snapshotPath(name));
           });
     } else {
       btrfs.run(
-          "subvolume", "snapshot", "-r", writablePath().toString(), snapshotPath(name).toString());
+          "subvolume",
+          "snapshot",
+          "-r",
+          writableSubvolumePath().toString(),
+          snapshotPath(name).toString());
     }
     List<String> send = buildSendArguments(name, base);
     send.add(1, "--no-data");
@@ -240,14 +250,14 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public void takeOffline(long epoch) throws IOException {
-    long number = readSubvolumeInfo(writablePath()).number();
+    long number = readSubvolumeInfo(writableSubvolumePath()).number();
     if (!Files.exists(offlinePath)) {
-      SubvolumeUsers.requireUnused(live, number);
+      SubvolumeUsageDetector.requireUnused(live, number);
       move(live, offlinePath);
     }
     // Check again, because a process may have opened the subvolume between the first check and the
     // move.
-    SubvolumeUsers.requireUnused(offlinePath, number);
+    SubvolumeUsageDetector.requireUnused(offlinePath, number);
   }
 
   @Override
@@ -258,7 +268,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
+  public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
     List<GenerationName> all = snapshots().stream().map(DatasetSnapshot::name).toList();
     preserveSnapshots(all.subList(to == null ? 0 : all.indexOf(to) + 1, all.size()), epoch);
   }
@@ -267,7 +277,7 @@ final class BtrfsDriver implements DatasetDriver {
   public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
     // Move existing data away from the live path now. If that fails, the failover is aborted before
     // it is committed to the Raft log.
-    clearLiveLocation(epoch);
+    moveExistingDataAwayFromLivePath(epoch);
     preservedCopies.preserve(offlinePath, epoch);
     lastTaken = null;
     btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
@@ -277,7 +287,7 @@ final class BtrfsDriver implements DatasetDriver {
   @Override
   public void goLive(long epoch) throws IOException {
     if (Files.exists(offlinePath)) {
-      clearLiveLocation(epoch);
+      moveExistingDataAwayFromLivePath(epoch);
       move(offlinePath, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
@@ -324,7 +334,8 @@ final class BtrfsDriver implements DatasetDriver {
     try {
       receive(name, from, base);
     } catch (DatasetException e) {
-      if (base.isEmpty() || DatasetException.reasonOf(e) != DatasetException.Reason.BASE_DIFFERS) {
+      if (base.isEmpty()
+          || DatasetException.reasonOf(e) != DatasetException.FailureReason.BASE_DIFFERS) {
         throw e;
       }
       // On Debian 12, btrfs receive cannot find the source of a reflink when replicating back to a
@@ -336,7 +347,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   private void receive(GenerationName name, SnapshotOffer from, String base) throws IOException {
-    createAtomically(
+    createSnapshotAtomically(
         name,
         () ->
             btrfs.runWithInput(
@@ -353,7 +364,8 @@ final class BtrfsDriver implements DatasetDriver {
    * is on disk. The btrfs "received UUID" cannot show completeness, because btrfs writes that UUID
    * to disk before the data.
    */
-  private void createAtomically(GenerationName name, SnapshotCreator creation) throws IOException {
+  private void createSnapshotAtomically(GenerationName name, SnapshotCreator creation)
+      throws IOException {
     // Fail early if the snapshot already exists. Otherwise the ".partial" marker file would cause
     // the existing snapshot to be deleted as incomplete.
     if (Files.exists(snapshotPath(name), LinkOption.NOFOLLOW_LINKS)) {
@@ -372,14 +384,15 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+  public void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases)
+      throws IOException {
     List<DatasetSnapshot> held = snapshots();
     for (GenerationName name : obsolete) {
-      DeletionProof proof =
+      SafeToDeleteProof proof =
           lastTaken != null && lastTaken.name().equals(name) && !lastTaken.equalTo().equals(name)
-              ? DeletionProof.forDuplicate(
+              ? SafeToDeleteProof.forDataEqualToSnapshot(
                   name.snapshotName(), !Files.exists(snapshotPath(lastTaken.equalTo())))
-              : DeletionProof.forSupersededSnapshot(name, held);
+              : SafeToDeleteProof.forSupersededSnapshot(name, held);
       if (proof.isValid()) {
         subvolumes.delete(snapshotPath(name), proof);
       } else {
@@ -434,7 +447,7 @@ final class BtrfsDriver implements DatasetDriver {
     return preservedCopies.drop(name, dryRun);
   }
 
-  private Path writablePath() {
+  private Path writableSubvolumePath() {
     return Files.exists(offlinePath) ? offlinePath : live;
   }
 
@@ -462,7 +475,7 @@ final class BtrfsDriver implements DatasetDriver {
    * Moves existing data at the live path into a preserved copy. An empty directory, as installed by
    * packages, is deleted instead.
    */
-  private void clearLiveLocation(long epoch) throws IOException {
+  private void moveExistingDataAwayFromLivePath(long epoch) throws IOException {
     if (isLivePathEmptyDirectory()) {
       Files.delete(live);
     }

@@ -48,7 +48,7 @@ final class BtrfsPreservedCopies {
   List<String> names() throws IOException {
     return listEntryNames(copies).stream()
         .map(name -> name.split("@", -1)[0])
-        .filter(naming::matches)
+        .filter(naming::isPreservedCopyName)
         .distinct()
         .toList();
   }
@@ -58,7 +58,7 @@ final class BtrfsPreservedCopies {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
       return;
     }
-    Path entry = copies.resolve(naming.newLostName(epoch, names()));
+    Path entry = copies.resolve(naming.newUnreplicatedCopyName(epoch, names()));
     try {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
@@ -80,7 +80,7 @@ final class BtrfsPreservedCopies {
   }
 
   /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
-  void preserve(Path path, DeletionProof failed, long epoch) throws IOException {
+  void preserve(Path path, SafeToDeleteProof failed, long epoch) throws IOException {
     log.warn("{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", failed);
     preserve(path, epoch);
   }
@@ -91,7 +91,7 @@ final class BtrfsPreservedCopies {
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {
-    String item = naming.newLostName(epoch, names());
+    String item = naming.newUnreplicatedCopyName(epoch, names());
     for (int i = 0; i < snapshots.size(); i++) {
       String suffix =
           i == snapshots.size() - 1 ? "" : "@" + snapshots.get(i).getKey().snapshotName();
@@ -113,7 +113,7 @@ final class BtrfsPreservedCopies {
         roots.add(entry);
       }
     }
-    DeletionProof proof = DeletionProof.forOperatorDrop(naming, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forOperatorDrop(naming, name);
     for (Path top : roots) {
       for (String mount : DatasetMountInfo.mountPointsWithin(top)) {
         proof = proof.invalidatedBy(List.of("a file system is mounted at " + mount));
@@ -138,7 +138,7 @@ final class BtrfsPreservedCopies {
    *     files
    */
   private void deleteRecursively(
-      Path path, DeletionProof proof, boolean dryRun, boolean unlink, List<String> found)
+      Path path, SafeToDeleteProof proof, boolean dryRun, boolean unlink, List<String> found)
       throws IOException {
     boolean subvolume = BtrfsSubvolumes.isSubvolume(path);
     if (subvolume

@@ -23,7 +23,7 @@ final class CommandOutputCache {
   private record CachedOutput(List<String> lines, long atNanos) {}
 
   /** Runs a command on a cache miss, and returns its output lines. */
-  interface Loader {
+  interface CommandRunner {
     List<String> load(List<String> command) throws IOException;
   }
 
@@ -41,7 +41,7 @@ final class CommandOutputCache {
     cache.clear();
   }
 
-  synchronized List<String> get(List<String> command, Loader loader) throws IOException {
+  synchronized List<String> get(List<String> command, CommandRunner loader) throws IOException {
     CachedOutput last = enabled ? cache.get(command) : null;
     if (last == null || System.nanoTime() - last.atNanos() > MAX_AGE.toNanos()) {
       last = new CachedOutput(loader.load(command), System.nanoTime());

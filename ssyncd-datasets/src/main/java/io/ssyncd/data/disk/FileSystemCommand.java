@@ -1,7 +1,7 @@
 package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DatasetException;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
@@ -49,12 +49,12 @@ class FileSystemCommand {
    * Maps each failure reason to the error messages of zfs and btrfs that indicate it, because these
    * programs exit with code 1 for every failure. The reason only determines how the caller retries.
    */
-  private static final Map<Reason, Pattern> ERROR_PATTERNS =
+  private static final Map<FailureReason, Pattern> ERROR_PATTERNS =
       new TreeMap<>(
           Map.of(
-              Reason.FULL, Pattern.compile("out of space|No space left|quota exceeded"),
-              Reason.BUSY, Pattern.compile("(is|resource) busy|being held"),
-              Reason.BASE_DIFFERS,
+              FailureReason.FULL, Pattern.compile("out of space|No space left|quota exceeded"),
+              FailureReason.BUSY, Pattern.compile("(is|resource) busy|being held"),
+              FailureReason.BASE_DIFFERS,
                   Pattern.compile(
                       "has been modified|match incremental source|cannot find parent subvolume|find"
                           + " source subvol")));
@@ -98,10 +98,10 @@ class FileSystemCommand {
   }
 
   /**
-   * Runs a command that destroys data. Throws with {@link Reason#REFUSED} unless the proof is
-   * valid.
+   * Runs a command that destroys data. Throws with {@link FailureReason#REFUSED} unless the proof
+   * is valid.
    */
-  void destroy(DeletionProof proof, String... arguments) throws IOException {
+  void destroy(SafeToDeleteProof proof, String... arguments) throws IOException {
     proof.requireValid();
     try {
       retryWhileBusy(List.of(arguments));
@@ -119,7 +119,7 @@ class FileSystemCommand {
   private static void requireNonDestructive(List<String> arguments) {
     if (DESTRUCTIVE.matcher(String.join(" ", arguments)).matches()) {
       throw new IllegalArgumentException(
-          "the destructive command " + arguments + " must not run without a DeletionProof");
+          "the destructive command " + arguments + " must not run without a SafeToDeleteProof");
     }
   }
 
@@ -225,10 +225,11 @@ class FileSystemCommand {
             .orElseThrow(
                 () ->
                     new DatasetException(
-                        Reason.FAILED, program + " was not found in the daemon's PATH: " + search));
+                        FailureReason.FAILED,
+                        program + " was not found in the daemon's PATH: " + search));
     Optional<String> objection = ProgramFile.objection(file);
     if (objection.isPresent()) {
-      throw new DatasetException(Reason.FAILED, objection.get());
+      throw new DatasetException(FailureReason.FAILED, objection.get());
     }
     return file.toString();
   }
@@ -272,12 +273,12 @@ class FileSystemCommand {
       }
       if (process.exitValue() != 0) {
         String text = errorOutput.join();
-        Reason reason =
+        FailureReason reason =
             ERROR_PATTERNS.entrySet().stream()
                 .filter(each -> each.getValue().matcher(text).find())
                 .map(Map.Entry::getKey)
                 .findFirst()
-                .orElse(Reason.FAILED);
+                .orElse(FailureReason.FAILED);
         throw new DatasetException(
             reason, this + ": " + (text.isEmpty() ? "exit code " + process.exitValue() : text));
       }

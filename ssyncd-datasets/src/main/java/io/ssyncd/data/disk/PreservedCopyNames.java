@@ -7,12 +7,12 @@ import java.util.Collection;
  * and then {@code www.lost-7-2}.
  */
 record PreservedCopyNames(String set) {
-  boolean matches(String name) {
+  boolean isPreservedCopyName(String name) {
     return name.matches(set + "\\.(lost|gone)-[0-9-]+");
   }
 
   /** Returns an unused name for preserved data that may exist on no other member. */
-  String newLostName(long epoch, Collection<String> taken) {
+  String newUnreplicatedCopyName(long epoch, Collection<String> taken) {
     return firstUnusedName(set + ".lost-" + epoch, taken);
   }
 
@@ -25,7 +25,7 @@ record PreservedCopyNames(String set) {
   }
 
   boolean isRemovedChildName(String name) {
-    return matches(name) && name.startsWith(set + ".gone-");
+    return isPreservedCopyName(name) && name.startsWith(set + ".gone-");
   }
 
   private static String firstUnusedName(String first, Collection<String> taken) {

@@ -48,7 +48,7 @@ record ZfsDatasetInfo(
    *
    * @param name the full name, such as {@code tank/www@ssyncd-7-812}
    * @param targetPath the path below the top dataset to which the received dataset must be renamed;
-   *     null if not recorded; see {@link ZfsReplicaLayout}
+   *     null if not recorded; see {@link ZfsReplicaRestructurer}
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(

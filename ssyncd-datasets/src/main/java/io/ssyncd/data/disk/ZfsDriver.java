@@ -31,13 +31,13 @@ final class ZfsDriver implements DatasetDriver {
   private final Dataset set;
   private final ZfsPool pool;
   private final FileSystemCommand zfs;
-  private final ZfsReplicaLayout layout;
+  private final ZfsReplicaRestructurer layout;
 
   /**
    * The latest snapshot that this driver took, if its data equals that of the previous snapshot;
    * otherwise null.
    */
-  private ZfsPruning.@Nullable Duplicate duplicate;
+  private ZfsSnapshotPruner.@Nullable UnchangedSnapshot duplicate;
 
   ZfsDriver(Dataset set, FileSystemCommand zfs) {
     this(set, zfs, ZfsMountTable.CURRENT_PROCESS);
@@ -47,11 +47,11 @@ final class ZfsDriver implements DatasetDriver {
     this.set = set;
     this.pool = new ZfsPool(set, zfs, mounts);
     this.zfs = zfs;
-    this.layout = new ZfsReplicaLayout(pool);
+    this.layout = new ZfsReplicaRestructurer(pool);
   }
 
   @Override
-  public void beginCycle() {
+  public void beginReplicationCycle() {
     zfs.outputCache.enableAndClear();
   }
 
@@ -88,8 +88,8 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void recover(long epoch) throws IOException {
-    if (pool.childNamesInCopies().isEmpty() && !pool.exists(pool.copies)) {
+  public void recoverInterruptedOperations(long epoch) throws IOException {
+    if (pool.listReplicaAndCopyNames().isEmpty() && !pool.exists(pool.copies)) {
       zfs.run("create", "-o", "readonly=on", "-o", "mountpoint=none", pool.copies);
     }
     pool.intentLogs.unmountLeftovers();
@@ -125,8 +125,8 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public String adoptExistingDataAsLiveDataset(long epoch) throws IOException {
-    String guid = requireReplicableLiveParts().get(0).guid();
-    ZfsPull.discardPartialTransfers(pool, epoch);
+    String guid = listAndValidateLiveDatasets().get(0).guid();
+    ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     if (pool.exists(pool.replica)) {
       pool.renameToPreservedCopy(pool.replica, epoch);
     }
@@ -154,7 +154,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException {
-    List<ZfsDatasetInfo> parts = requireReplicableLiveParts();
+    List<ZfsDatasetInfo> parts = listAndValidateLiveDatasets();
     disableAutomaticMount(parts);
     duplicate = null;
     zfs.run("snapshot", "-r", pool.live + "@" + name.snapshotName());
@@ -166,7 +166,7 @@ final class ZfsDriver implements DatasetDriver {
               : pool.changedBytesBetween(part.snapshotName(base), part.snapshotName(name));
     }
     if (bytes == 0 && base != null) {
-      duplicate = new ZfsPruning.Duplicate(name, base);
+      duplicate = new ZfsSnapshotPruner.UnchangedSnapshot(name, base);
     }
     return bytes;
   }
@@ -178,7 +178,7 @@ final class ZfsDriver implements DatasetDriver {
     Optional<String> overlay = pool.mounts.findOverlayOn(pool.live);
     if (overlay.isPresent()) {
       throw new DatasetException(
-          DatasetException.Reason.BUSY, pool.live + " is in use by " + overlay.get());
+          DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
     // A failover renames the replica to the live name, so the replicated dataset has only one of
     // the two names. If the replica still exists, the dataset with the live name is an unrelated
@@ -222,8 +222,8 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void rewind(@Nullable GenerationName to, long epoch) throws IOException {
-    ZfsPull.discardPartialTransfers(pool, epoch);
+  public void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException {
+    ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     if (to != null) {
       layout.rewind(to, epoch);
     } else if (pool.exists(pool.replica)) {
@@ -234,20 +234,20 @@ final class ZfsDriver implements DatasetDriver {
   @Override
   public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
     pool.invalidateCache();
-    ZfsPull.discardPartialTransfers(pool, epoch);
+    ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
       SnapshotOrBookmark completeSnapshot = part.snapshot(newest).orElse(null);
       if (completeSnapshot != null
           && part.snapshotsAfter(completeSnapshot).stream()
               .anyMatch(each -> each.generation().isPresent())
-          && !new ZfsDeletion(pool).rollBack(part.name(), completeSnapshot)) {
+          && !new ZfsCleanup(pool).rollBackIfNoDataIsLost(part.name(), completeSnapshot)) {
         layout.rewind(newest, epoch);
         break;
       }
     }
     // Move local files away from the mount points now. If that fails, the failover is aborted
     // before it is committed to the Raft log.
-    new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
+    new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
     String guid = pool.guid(pool.replica);
     if (guid == null) {
       throw new IOException("the replica " + pool.replica + " no longer exists");
@@ -259,10 +259,10 @@ final class ZfsDriver implements DatasetDriver {
   public void goLive(long epoch) throws IOException {
     if (pool.exists(pool.replica)) {
       preserveUnrelatedLiveDataset(epoch);
-      new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
+      new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
       zfs.run("rename", pool.replica, pool.live);
     } else if (!listUnmountedLiveDatasets().isEmpty()) {
-      new ZfsMountPoints(set, pool).preserveStrayFiles(epoch);
+      new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
     }
     for (ZfsDatasetInfo part : listUnmountedLiveDatasets()) {
       zfs.run("mount", part.name());
@@ -292,13 +292,14 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
-    new ZfsPull(pool, name, from, epoch).run();
+    new ZfsReplicaUpdater(pool, name, from, epoch).run();
   }
 
   @Override
-  public void prune(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+  public void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases)
+      throws IOException {
     pool.invalidateCache();
-    new ZfsPruning(pool, snapshots(), duplicate).run(obsolete, bases);
+    new ZfsSnapshotPruner(pool, snapshots(), duplicate).run(obsolete, bases);
   }
 
   @Override
@@ -306,7 +307,7 @@ final class ZfsDriver implements DatasetDriver {
     List<String> space =
         pool.cachedQuery("get", "-Hp", "-o", "value", "available,used", pool.poolName());
     long free = Long.parseLong(space.get(0));
-    ZfsMountPoints points = new ZfsMountPoints(set, pool);
+    ZfsMountPointInspector points = new ZfsMountPointInspector(set, pool);
     return new DiskStatus(
         free,
         free + Long.parseLong(space.get(1)),
@@ -326,7 +327,7 @@ final class ZfsDriver implements DatasetDriver {
    * Returns the live dataset and its descendants. Throws if the dataset is missing or cannot be
    * replicated, such as a volume.
    */
-  private List<ZfsDatasetInfo> requireReplicableLiveParts() throws IOException {
+  private List<ZfsDatasetInfo> listAndValidateLiveDatasets() throws IOException {
     List<ZfsDatasetInfo> parts = pool.listTree(pool.live);
     if (parts.isEmpty()) {
       throw DatasetException.refused(pool.live + " does not exist on this member");

@@ -38,7 +38,7 @@ final class ZfsIntentLogs {
   }
 
   /** Replays a dataset's intent log unless this process has already done so. */
-  void replayOnce(ZfsDatasetInfo part) throws IOException {
+  void replayIfNotYetReplayed(ZfsDatasetInfo part) throws IOException {
     if (!replayed.contains(part.guid())) {
       replayUnlessEncrypted(part);
     }
@@ -73,7 +73,7 @@ final class ZfsIntentLogs {
       deleteTemporaryMountPoint(point);
       if (!String.valueOf(e.getMessage()).contains("already mounted")) {
         throw new DatasetException(
-            DatasetException.Reason.FAILED,
+            DatasetException.FailureReason.FAILED,
             "cannot replay the intent log of " + part.name() + ": " + e.getMessage());
       }
       log.debug(

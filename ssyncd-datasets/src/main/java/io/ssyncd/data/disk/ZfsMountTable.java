@@ -45,8 +45,8 @@ record ZfsMountTable(Path process) {
    */
   Optional<String> findOverlayOn(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
-    for (KernelFileWriters.KernelWriter overlay :
-        KernelFileWriters.parseOverlayMounts(readMountInfo())) {
+    for (KernelFileUsageScanner.KernelFileUsage overlay :
+        KernelFileUsageScanner.parseOverlayMounts(readMountInfo())) {
       String upper = DatasetMountInfo.resolveAllLinks(overlay.path()) + "/";
       if (own.stream().anyMatch(mount -> upper.startsWith(mount.point() + "/"))) {
         return Optional.of(overlay.name());

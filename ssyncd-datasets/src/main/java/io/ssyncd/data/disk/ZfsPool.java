@@ -146,7 +146,7 @@ final class ZfsPool {
    * Returns the names of the direct children of {@link #copies}, the parent dataset of all replicas
    * and preserved copies.
    */
-  List<String> childNamesInCopies() throws IOException {
+  List<String> listReplicaAndCopyNames() throws IOException {
     return cachedQueryIfExists(
             List.of("list", "-H", "-o", "name", "-t", "filesystem", "-d", "1", copies))
         .stream()
@@ -156,7 +156,10 @@ final class ZfsPool {
   }
 
   void renameToPreservedCopy(String dataset, long epoch) throws IOException {
-    zfs.run("rename", dataset, copies + "/" + copyNames.newLostName(epoch, usedCopyNames()));
+    zfs.run(
+        "rename",
+        dataset,
+        copies + "/" + copyNames.newUnreplicatedCopyName(epoch, usedPreservedCopyNames()));
   }
 
   /**
@@ -164,13 +167,13 @@ final class ZfsPool {
    * operator). These are the names of the child datasets of {@link #copies}, and of the snapshots
    * that are already preserved.
    */
-  List<String> usedCopyNames() throws IOException {
+  List<String> usedPreservedCopyNames() throws IOException {
     Stream<String> snapshots =
         replicaOrLiveTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
-            .filter(copyNames::matches);
-    return Stream.concat(childNamesInCopies().stream(), snapshots).distinct().toList();
+            .filter(copyNames::isPreservedCopyName);
+    return Stream.concat(listReplicaAndCopyNames().stream(), snapshots).distinct().toList();
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
@@ -219,7 +222,7 @@ final class ZfsPool {
     if (isOpenZfs()) {
       get.addAll(2, List.of("-t", "all"));
     }
-    SortedMap<String, Properties> all = parseProperties(cachedQueryIfExists(get));
+    SortedMap<String, ZfsPropertyValues> all = parseProperties(cachedQueryIfExists(get));
     List<String> datasets =
         all.keySet().stream().filter(name -> !name.contains("@") && !name.contains("#")).toList();
     if (datasets.isEmpty()) {
@@ -249,7 +252,7 @@ final class ZfsPool {
     return parts;
   }
 
-  private record Properties(Map<String, String> values, Set<String> own) {
+  private record ZfsPropertyValues(Map<String, String> values, Set<String> own) {
     String requireValue(String name) {
       return Objects.requireNonNull(values.get(name), name);
     }
@@ -258,12 +261,13 @@ final class ZfsPool {
   /**
    * Parses the output of {@code zfs get}, whose lines contain the name, property, value and source.
    */
-  private static SortedMap<String, Properties> parseProperties(List<String> lines) {
-    SortedMap<String, Properties> all = new TreeMap<>();
+  private static SortedMap<String, ZfsPropertyValues> parseProperties(List<String> lines) {
+    SortedMap<String, ZfsPropertyValues> all = new TreeMap<>();
     for (String line : lines) {
       String[] fields = line.split("\t", -1);
-      Properties its =
-          all.computeIfAbsent(fields[0], name -> new Properties(new HashMap<>(), new HashSet<>()));
+      ZfsPropertyValues its =
+          all.computeIfAbsent(
+              fields[0], name -> new ZfsPropertyValues(new HashMap<>(), new HashSet<>()));
       if (!fields[2].equals("-")) {
         its.values().put(fields[1], fields[2]);
       }
@@ -275,7 +279,7 @@ final class ZfsPool {
   }
 
   private static List<SnapshotOrBookmark> parseSnapshotsOrBookmarks(
-      SortedMap<String, Properties> all, String prefix) {
+      SortedMap<String, ZfsPropertyValues> all, String prefix) {
     List<SnapshotOrBookmark> marks = new ArrayList<>();
     all.subMap(prefix, prefix + Character.MAX_VALUE)
         .forEach(

@@ -47,10 +47,11 @@ final class ZfsPreservedCopies {
    */
   List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
-    for (String name : pool.usedCopyNames()) {
-      if (pool.copyNames.matches(name)
+    for (String name : pool.usedPreservedCopyNames()) {
+      if (pool.copyNames.isPreservedCopyName(name)
           && !(pool.copyNames.isRemovedChildName(name)
-              && ZfsPruning.hasOnlyManagedSnapshots(pool.listTree(pool.copies + "/" + name)))) {
+              && ZfsSnapshotPruner.hasOnlyManagedSnapshots(
+                  pool.listTree(pool.copies + "/" + name)))) {
         names.add(name);
       }
     }
@@ -62,9 +63,10 @@ final class ZfsPreservedCopies {
    * name such as {@code @www.lost-7}. ssyncd neither replicates nor prunes snapshots with such
    * names. The top-level dataset's snapshot is renamed last.
    */
-  void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, DeletionProof failed)
+  void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failed)
       throws IOException {
-    String copyName = pool.copyNames.newLostName(name.epoch(), pool.usedCopyNames());
+    String copyName =
+        pool.copyNames.newUnreplicatedCopyName(name.epoch(), pool.usedPreservedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
         failed,
@@ -82,22 +84,22 @@ final class ZfsPreservedCopies {
    * copying and no space.
    */
   void preserveFiles(String path, long epoch) throws IOException {
-    List<String> taken = new ArrayList<>(pool.usedCopyNames());
+    List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
         // ssyncd records each preserved directory by creating an empty marker dataset before moving
         // the directory. Look for a marker whose move was interrupted, and reuse its name.
         taken) {
-      if (pool.copyNames.matches(name)
+      if (pool.copyNames.isPreservedCopyName(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
           && !exists(hiddenSiblingPath(path, name))) {
         copyName = name;
       }
     }
     if (copyName == null) {
-      for (copyName = pool.copyNames.newLostName(epoch, taken);
+      for (copyName = pool.copyNames.newUnreplicatedCopyName(epoch, taken);
           exists(hiddenSiblingPath(path, copyName));
-          copyName = pool.copyNames.newLostName(epoch, taken)) {
+          copyName = pool.copyNames.newUnreplicatedCopyName(epoch, taken)) {
         taken.add(copyName);
       }
       // Create the marker dataset before the move, so that a crash cannot leave the files
@@ -121,7 +123,7 @@ final class ZfsPreservedCopies {
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> drop(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    DeletionProof proof = DeletionProof.forOperatorDrop(pool.copyNames, name);
+    SafeToDeleteProof proof = SafeToDeleteProof.forOperatorDrop(pool.copyNames, name);
     proof.requireValid();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();

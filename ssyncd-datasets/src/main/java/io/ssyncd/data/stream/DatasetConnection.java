@@ -81,7 +81,9 @@ final class DatasetConnection {
       if (length == FAILED) {
         boolean refused = in.readBoolean();
         throw new DatasetException(
-            refused ? DatasetException.Reason.REFUSED : DatasetException.Reason.FAILED,
+            refused
+                ? DatasetException.FailureReason.REFUSED
+                : DatasetException.FailureReason.FAILED,
             member + ": " + in.readUTF());
       }
       in.readFully(bytes, 0, requireValidLength(length));
@@ -108,7 +110,7 @@ final class DatasetConnection {
         out.writeLong(response.length);
       } catch (IOException e) {
         out.writeInt(FAILED);
-        out.writeBoolean(DatasetException.reasonOf(e) == DatasetException.Reason.REFUSED);
+        out.writeBoolean(DatasetException.reasonOf(e) == DatasetException.FailureReason.REFUSED);
         out.writeUTF(String.valueOf(e.getMessage()));
       }
       out.flush();

@@ -52,7 +52,7 @@ public final class DatasetStreamClient implements AutoCloseable {
    */
   public byte[] sendRequest(byte[] request) throws IOException {
     ByteArrayOutputStream response = new ByteArrayOutputStream();
-    exchange(
+    sendRequestAndReadResponse(
         request,
         DatasetConnection.RESPONSE_TIMEOUT,
         (bytes, length) -> {
@@ -74,7 +74,7 @@ public final class DatasetStreamClient implements AutoCloseable {
       throws IOException {
     throttle.streams.acquireUninterruptibly();
     try {
-      exchange(
+      sendRequestAndReadResponse(
           request,
           DatasetConnection.IDLE_TIMEOUT,
           (bytes, length) -> {
@@ -87,7 +87,7 @@ public final class DatasetStreamClient implements AutoCloseable {
     }
   }
 
-  private void exchange(
+  private void sendRequestAndReadResponse(
       byte[] request, Duration readTimeout, DatasetConnection.ChunkConsumer chunks)
       throws IOException {
     DatasetConnection connection = idle.poll();

@@ -83,7 +83,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void baseSnapshotOfAbsentMemberIsPrunedAfterTimeoutButStaysRecorded() {
+  void prunesBaseSnapshotWhenMemberIsUnreachableForTooLong() {
     DatasetCatalogue held = STARTED.withReplicaReport("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
@@ -116,7 +116,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void failoverMarksAndReportsReplicasAheadOfNewLeaderAsDiverged() {
+  void failoverMarksReplicaAsDivergedWhenItIsAheadOfNewLeader() {
     DatasetCatalogue before =
         STARTED
             .withNewest(generationAt(2))
@@ -132,7 +132,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void appliesEntryOnceAndOnlyInCurrentEpoch() throws IOException {
+  void ignoresLogEntryThatIsDuplicateOrFromAnotherLeaderEpoch() throws IOException {
     DatasetCatalogueTable table = new DatasetCatalogueTable();
     DatasetCatalogue next =
         STARTED

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.DatasetException;
-import io.ssyncd.data.DatasetException.Reason;
+import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.data.SnapshotOffer;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -48,7 +48,7 @@ class FullCopyFallbackTest {
 
   @Test
   void triesOneFullCopyAfterTwoFailuresThenReturnsToIncrementalTransfers() {
-    pullWithFailure(4, new DatasetException(Reason.FAILED, "Operation not permitted"));
+    pullWithFailure(4, new DatasetException(FailureReason.FAILED, "Operation not permitted"));
 
     assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
   }
@@ -56,10 +56,10 @@ class FullCopyFallbackTest {
   @Test
   void networkErrorsFullDisksAndNonConsecutiveFailuresDoNotTriggerFullCopy() throws IOException {
     pullWithFailure(3, new IOException("Connection reset"));
-    pullWithFailure(3, new DatasetException(Reason.FULL, "No space left on device"));
-    pullWithFailure(1, new DatasetException(Reason.FAILED, "once"));
+    pullWithFailure(3, new DatasetException(FailureReason.FULL, "No space left on device"));
+    pullWithFailure(1, new DatasetException(FailureReason.FAILED, "once"));
     fallback.pull(OFFER, this::recordAttempt);
-    pullWithFailure(2, new DatasetException(Reason.FAILED, "twice"));
+    pullWithFailure(2, new DatasetException(FailureReason.FAILED, "twice"));
 
     assertThat(attempts).containsOnly("incremental");
   }

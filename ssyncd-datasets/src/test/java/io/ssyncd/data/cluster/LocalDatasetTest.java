@@ -52,7 +52,7 @@ class LocalDatasetTest {
   void repeatedlyFailingPullDoesNotFallBackToFullCopy() {
     List<List<String>> bases = new ArrayList<>();
     DatasetException failure =
-        new DatasetException(DatasetException.Reason.FAILED, "not permitted");
+        new DatasetException(DatasetException.FailureReason.FAILED, "not permitted");
     DatasetDriver disk =
         (DatasetDriver)
             Proxy.newProxyInstance(

@@ -44,7 +44,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void replicaOfIdleDatasetIsReadyWhileLeaderKeepsConfirmingNewestSnapshot() {
+  void replicaStaysReadyWhileLeaderConfirmsThatDataIsUnchanged() {
     for (int second = 0; second <= 600; second += 60) {
       catalogue = catalogue.withNewest(generation(1, second));
       assertThat(readinessAt(second)).isEqualTo(READY);
@@ -66,7 +66,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void replicaIsNotReadyAfterTransferStallsUntilTransferCompletes() {
+  void stalledTransferMakesReplicaNotReadyUntilItCompletes() {
     catalogue = catalogue.withNewest(generation(2, 60));
     assertThat(readinessAt(60)).isEqualTo(READY);
     assertThat(readinessAt(80)).isEqualTo(NOT_READY);
@@ -86,7 +86,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void replicaManySnapshotsBehindIsCatchingUpUntilTransferCompletes() {
+  void reportsCatchingUpWhenReplicaIsManySnapshotsBehind() {
     catalogue = catalogue.withNewest(generation(30, 1800));
     assertThat(readinessAt(0)).isEqualTo(CATCHING_UP);
     completeTransfer();

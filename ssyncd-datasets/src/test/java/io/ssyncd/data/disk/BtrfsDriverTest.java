@@ -26,12 +26,12 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void detectsUnchangedDatasetWithoutSnapshot() throws IOException {
+  void detectsThatDatasetIsUnchangedWithoutTakingSnapshot() throws IOException {
     assertThat(a.driver.mayHaveChanged(generation(1))).isFalse();
   }
 
   @Test
-  void reportsNestedSubvolumesAndDeletesThemOnlyOnDrop() throws IOException {
+  void keepsNestedSubvolumesUntilOperatorDropsThem() throws IOException {
     a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).assertSuccess();
     a.write("nested/text", "in no snapshot");
     assertThat(a.driver.diskStatus().unreplicated())
@@ -78,7 +78,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void stepDownPreservesLateWritesOfProcessThatDaemonCannotInspect() throws IOException {
+  void stepDownKeepsDataWrittenLaterByUndetectedProcess() throws IOException {
     try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
       a.host
           .run(
@@ -109,7 +109,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void reflinkDoesNotPreventFailback() throws IOException {
+  void failbackSucceedsWhenDatasetContainsReflinkedFiles() throws IOException {
     a.driver.takeOffline(EPOCH);
     a.driver.convertToReplica(EPOCH);
     b.goLive(1);
@@ -129,7 +129,7 @@ class BtrfsDriverTest extends DriverContract {
   void deletesTheFormerLiveSubvolumeAfterItsQuarantine() throws IOException {
     a.write("text", "two");
     a.stepDown(2);
-    a.driver.recover(EPOCH);
+    a.driver.recoverInterruptedOperations(EPOCH);
     assertThat(copyNameSuffixes(a)).hasSize(3).anyMatch(name -> name.startsWith(".retired-"));
 
     a.endQuarantine();
@@ -144,7 +144,7 @@ class BtrfsDriverTest extends DriverContract {
     a.stepDown(3);
     List<String> both = copyNameSuffixes(a).stream().filter(name -> name.startsWith(".")).toList();
 
-    a.driver.recover(EPOCH);
+    a.driver.recoverInterruptedOperations(EPOCH);
 
     assertThat(both).hasSize(2);
     assertThat(copyNameSuffixes(a))
@@ -170,7 +170,7 @@ class BtrfsDriverTest extends DriverContract {
    * simulates a writer that the search cannot find.
    */
   @Test
-  void preservesDataOfUndetectedWriterInReadOnlySubvolume() throws IOException {
+  void keepsSubvolumeReadOnlyWhenUndetectedProcessWroteToIt() throws IOException {
     a.beforeCommand =
         command -> {
           if (command.get(0).equals("property")) {
@@ -179,7 +179,7 @@ class BtrfsDriverTest extends DriverContract {
         };
     a.stepDown(2);
 
-    a.driver.recover(EPOCH);
+    a.driver.recoverInterruptedOperations(EPOCH);
 
     Path lost = a.fileInCopy(a.set.name() + ".lost-7", "");
     assertThat(lost.resolve("text")).hasContent("undetected");
@@ -240,7 +240,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void replicatesASubvolumeThatWasOnceReceived() throws IOException {
+  void replicatesSubvolumeCreatedByBtrfsReceive() throws IOException {
     makeLiveSetAReceivedSubvolume();
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);
@@ -265,27 +265,27 @@ class BtrfsDriverTest extends DriverContract {
     a.write("text", "only in a snapshot of release 1.0.0");
     a.sh("btrfs subvolume snapshot -r $1 copies/$1@ssyncd-7-2");
 
-    a.driver.recover(EPOCH);
-    b.driver.recover(EPOCH);
+    a.driver.recoverInterruptedOperations(EPOCH);
+    b.driver.recoverInterruptedOperations(EPOCH);
 
     assertThat(a.fileInCopy(a.set.name() + ".lost-7", "text")).content().startsWith("only in");
     assertThat(b.driver.snapshots()).containsExactly(first);
   }
 
   @Test
-  void preservesUnsupersededSnapshotsInsteadOfPruning() throws IOException {
+  void pruningKeepsSnapshotsThatNoLaterSnapshotReplaces() throws IOException {
     a.write("text", "never a generation");
     GenerationName uncommitted = new GenerationName(0, 2);
     a.driver.takeSnapshot(uncommitted, generation(1));
     a.snapshot(3);
 
-    a.driver.prune(Set.of(generation(1), uncommitted, generation(3)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(1), uncommitted, generation(3)), Set.of());
 
     assertThat(copyNameSuffixes(a)).containsExactly(".lost-0", ".lost-7");
   }
 
   @Test
-  void takeoverPreservesDirectoryAtLivePathEvenIfCopiesAreInAnotherSubvolume() throws IOException {
+  void failoverSavesExistingDirectoryWhenReplicasAreInAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.live()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);

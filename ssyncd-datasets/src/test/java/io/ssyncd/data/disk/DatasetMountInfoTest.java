@@ -9,7 +9,7 @@ class DatasetMountInfoTest {
   private static final String SLAVE = "310 209 254:0 / / rw shared:150 master:1 - ext4 /dev/vda rw";
 
   @Test
-  void mountsAreHiddenInSandboxButNotInContainerWithOwnInit() {
+  void detectsWhenSandboxHidesMountsFromHost() {
     assertThat(DatasetMountInfo.areMountsHiddenFromHost(HOST, HOST)).isFalse();
     assertThat(DatasetMountInfo.areMountsHiddenFromHost(SLAVE, HOST)).isTrue();
     assertThat(DatasetMountInfo.areMountsHiddenFromHost(SLAVE, SLAVE)).isFalse();

@@ -90,14 +90,14 @@ abstract class DriverContract {
     assertThat(b.driver.snapshots()).as("after %d kills", kills).containsExactly(first, second);
     assertThat(b.pulledBytes).hasValueLessThan(LARGE / 10);
     assertThat(b.file("text")).doesNotExist();
-    b.driver.prune(Set.of(first.name()), Set.of());
+    b.driver.pruneSnapshots(Set.of(first.name()), Set.of());
     b.goLive(2);
     assertThat(b.driver.snapshots()).containsExactly(second);
     assertThat(b.file("text")).hasContent("two");
   }
 
   @Test
-  void fileDeletionCountsAsChangeButGoingLiveOrOfflineDoesNot() throws IOException {
+  void snapshotDetectsFileChangesButIgnoresRoleChanges() throws IOException {
     b.goLive(1);
     b.driver.takeOffline(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
@@ -124,13 +124,13 @@ abstract class DriverContract {
         () -> {
           assertThat(a.driver.snapshots()).contains(first);
           if (a.driver.snapshots().contains(lost)) {
-            a.driver.rewind(generation(1), EPOCH);
+            a.driver.rollBackReplica(generation(1), EPOCH);
           }
         });
     a.pull(b, 3);
 
     assertThat(a.pulledBytes).hasValueLessThan(LARGE / 10);
-    a.driver.prune(Set.of(generation(1)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(1)), Set.of());
     a.goLive(3);
     assertThat(a.file("text")).hasContent("of b");
     String preservedName = a.set.name() + ".lost-7";
@@ -158,7 +158,7 @@ abstract class DriverContract {
   void pullsFullCopyAndPreservesOldReplicaIfNoCommonSnapshotExists() throws IOException {
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);
-    a.driver.prune(Set.of(generation(1)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(1)), Set.of());
 
     assertThat(
             b.runWithCrashAfterEachCommand(
@@ -194,7 +194,7 @@ abstract class DriverContract {
               e ->
                   assertThat(DatasetException.reasonOf(e))
                       .as("%s", e)
-                      .isEqualTo(DatasetException.Reason.BUSY));
+                      .isEqualTo(DatasetException.FailureReason.BUSY));
       open.write('x');
     }
     assertThat(a.file("log")).hasContent("x");

@@ -65,20 +65,21 @@ class FileSystemCommandTest {
     DatasetSnapshot uncommitted = new DatasetSnapshot(new GenerationName(0, 2), "c", 0);
 
     assertThatIllegalArgumentException().isThrownBy(() -> program.run("subvolume", "delete", "x"));
-    for (DeletionProof failing :
+    for (SafeToDeleteProof failing :
         List.of(
-            DeletionProof.forSupersededSnapshot(second.name(), List.of(first, second)),
-            DeletionProof.forSupersededSnapshot(first.name(), List.of(first, twin)),
-            DeletionProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
-            DeletionProof.forDuplicate("x", true),
-            DeletionProof.forIncompleteData("x").invalidatedBy(true, "it is in use"),
-            DeletionProof.forOperatorDrop(new PreservedCopyNames("www"), "www"))) {
+            SafeToDeleteProof.forSupersededSnapshot(second.name(), List.of(first, second)),
+            SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, twin)),
+            SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
+            SafeToDeleteProof.forDataEqualToSnapshot("x", true),
+            SafeToDeleteProof.forIncompleteData("x").invalidatedBy(true, "it is in use"),
+            SafeToDeleteProof.forOperatorDrop(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");
     }
     assertThat(dir.resolve("btrfs.ran")).doesNotExist();
 
-    DeletionProof proof = DeletionProof.forSupersededSnapshot(first.name(), List.of(first, second));
+    SafeToDeleteProof proof =
+        SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, second));
     program.destroy(proof, "subvolume", "delete", "x");
     assertThat(dir.resolve("btrfs.ran")).exists();
   }

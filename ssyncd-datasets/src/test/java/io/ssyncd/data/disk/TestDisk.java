@@ -38,7 +38,7 @@ final class TestDisk {
   Dataset set;
   final AtomicLong pulledBytes = new AtomicLong();
   DatasetDriver driver;
-  private Duration quarantine = RetiredSubvolume.QUARANTINE;
+  private Duration quarantine = SubvolumeQuarantine.QUARANTINE;
   private final Set<List<String>> survived = new HashSet<>();
   private boolean crashesEnabled;
   private boolean dead;
@@ -61,7 +61,7 @@ final class TestDisk {
       set = new Dataset(name, kind, top + "/" + name, top + "/copies");
     }
     driver = open();
-    driver.recover(EPOCH);
+    driver.recoverInterruptedOperations(EPOCH);
   }
 
   interface Observer {
@@ -134,7 +134,7 @@ final class TestDisk {
   void endQuarantine() throws IOException {
     quarantine = Duration.ZERO;
     driver = open();
-    driver.recover(EPOCH);
+    driver.recoverInterruptedOperations(EPOCH);
   }
 
   /**
@@ -163,8 +163,8 @@ final class TestDisk {
       dead = false;
       driver = open();
       try {
-        driver.beginCycle();
-        driver.recover(EPOCH);
+        driver.beginReplicationCycle();
+        driver.recoverInterruptedOperations(EPOCH);
         step.run();
         // The driver was re-created above to drop its caches, because tests go on to modify the
         // disk directly.

@@ -46,7 +46,7 @@ class ZfsDriverTest extends DriverContract {
   void cachesSnapshotListUntilDriverChangesPoolOrNextCycleBegins() throws IOException {
     a.write("text", "more");
     DatasetSnapshot second = a.snapshot(2);
-    b.driver.beginCycle();
+    b.driver.beginReplicationCycle();
     assertThat(b.driver.snapshots()).containsExactly(first);
     b.commands.clear();
     for (int i = 0; i < 10; i++) {
@@ -58,7 +58,7 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.driver.snapshots()).containsExactly(first, second);
 
     b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshotName());
-    b.driver.beginCycle();
+    b.driver.beginReplicationCycle();
     assertThat(b.driver.snapshots()).containsExactly(second);
   }
 
@@ -90,15 +90,15 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.file("q/p/text")).hasContent("p");
     assertThat(b.file("p/text")).hasContent("new");
     String gone = b.set.name() + ".gone-7";
-    b.driver.prune(Set.of(generation(1)), Set.of());
+    b.driver.pruneSnapshots(Set.of(generation(1)), Set.of());
     assertThat(b.zfs("list")).contains(gone);
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
-    b.driver.prune(Set.of(generation(2)), Set.of());
+    b.driver.pruneSnapshots(Set.of(generation(2)), Set.of());
     assertThat(b.zfs("list")).doesNotContain(gone);
   }
 
   @Test
-  void childDatasetsOfPartlyReceivedGenerationDoNotGoLive() throws IOException {
+  void failoverDiscardsChildDatasetChangesOfIncompleteTransfer() throws IOException {
     createAndReplicateChildren("p");
     a.write("p/text", "ahead");
     a.zfs("create", a.set.live() + "/new");
@@ -169,7 +169,7 @@ class ZfsDriverTest extends DriverContract {
     a.snapshot(2);
 
     b.pull(a, 2);
-    a.driver.prune(Set.of(generation(1)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(1)), Set.of());
 
     assertThat(b.host.pathFromOutside(elsewhere).resolve("text")).doesNotExist();
     b.goLive(2);
@@ -178,7 +178,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void recursiveSnapshotsDuringEveryReceiveDoNotBlockReplication() throws IOException {
+  void replicationSucceedsWhenAnotherToolTakesSnapshotsDuringTransfer() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("snapshot", "-r", replicaNameOnB() + "@before");
     a.write("large", "y".repeat(LARGE));
@@ -214,17 +214,17 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void fullTransfersKeepLocalZfsPropertiesAndLimitNumberOfPreservedReplicas() throws IOException {
+  void fullTransferKeepsLocalPropertiesAndFailsIfTooManyOldReplicasExist() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
-      a.driver.prune(Set.of(generation(number - 1)), Set.of());
+      a.driver.pruneSnapshots(Set.of(generation(number - 1)), Set.of());
       b.pull(a, number);
       assertThat(b.zfs("get", "-Ho", "value", "my:backup", replicaNameOnB()))
           .isEqualTo("two words");
     }
     DatasetSnapshot fourth = a.snapshot(4);
-    a.driver.prune(Set.of(generation(3)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(3)), Set.of());
 
     assertThatThrownBy(() -> b.pull(a, 4)).hasMessageContaining("ssyncdctl data drop");
 
@@ -245,7 +245,7 @@ class ZfsDriverTest extends DriverContract {
     b.runWithCrashAfterEachCommand(
         () -> {
           if (b.driver.snapshots().contains(third)) {
-            b.driver.rewind(generation(2), EPOCH);
+            b.driver.rollBackReplica(generation(2), EPOCH);
           }
         });
 
@@ -257,7 +257,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void localFilesUnderMountPointAreReportedThenPreservedAndCanBeDropped() throws IOException {
+  void failoverMovesLocalFilesAtMountPointIntoDroppableCopy() throws IOException {
     Files.createDirectories(b.file("empty"));
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     b.write("only-here", "of b");
@@ -284,7 +284,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void reportsUnrelatedMountsInsideLiveDatasetAndAtStandbyMountPoint() throws IOException {
+  void reportsOtherFileSystemsMountedInsideOrAtDatasetPath() throws IOException {
     a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
     b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
 
@@ -322,7 +322,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void dropDeletesNestedFilesWithoutFollowingLinks() throws IOException {
+  void droppingPreservedCopyDeletesFilesWithoutFollowingSymlinks() throws IOException {
     b.sh("mkdir -p $1/a/b $1-target; touch $1/a/b/file; echo kept > $1-target/text");
     b.sh("ln -s ../../$1-target $1/a/link");
     b.goLive(1);
@@ -337,7 +337,7 @@ class ZfsDriverTest extends DriverContract {
   void dryRunOfDroppingPreservedCopyListsAllDatasetsAndSnapshots() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("snapshot", replicaNameOnB() + "/p@mine");
-    b.driver.rewind(null, EPOCH);
+    b.driver.rollBackReplica(null, EPOCH);
     String top = b.set.copies() + "/" + preservedCopyName();
 
     assertThat(b.driver.dropPreservedCopy(preservedCopyName(), true))
@@ -351,7 +351,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesWritesToChildDatasetOfPartlyReceivedGeneration() throws IOException {
+  void failoverKeepsManualWritesToChildDatasetAfterInterruptedTransfer() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
@@ -365,7 +365,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesWritesToIncomingChildDataset() throws IOException {
+  void failoverKeepsManualWritesToChildDatasetInStagingArea() throws IOException {
     a.zfs("create", a.set.live() + "/new");
     a.snapshot(2);
     String id = a.driver.createOffer(generation(2)).parts().get(1).id();
@@ -380,7 +380,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningPreservesChildDatasetsMissingOnLeaderIfCreatedOrModifiedLocally() throws IOException {
+  void pruningKeepsChildDatasetsThatWereCreatedOrModifiedOnStandby() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("create", replicaNameOnB() + "/own");
     a.driver.takeOffline(EPOCH);
@@ -389,7 +389,7 @@ class ZfsDriverTest extends DriverContract {
     b.pull(a, 3);
     writeByHand(b.set.name() + ".gone-7");
 
-    b.driver.prune(Set.of(generation(1), generation(2)), Set.of());
+    b.driver.pruneSnapshots(Set.of(generation(1), generation(2)), Set.of());
 
     assertThat(b.driver.diskStatus().preservedCopies())
         .containsExactly(preservedCopyName(), preservedCopyName() + "-2");
@@ -397,11 +397,11 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void preservesUnsupersededSnapshotInsteadOfPruning() throws IOException {
+  void pruningKeepsSnapshotThatNoLaterSnapshotReplaces() throws IOException {
     a.write("text", "two");
     a.driver.takeSnapshot(generation(2), generation(1));
 
-    a.driver.prune(Set.of(generation(2)), Set.of());
+    a.driver.pruneSnapshots(Set.of(generation(2)), Set.of());
 
     String kept = a.set.live() + "@" + preservedCopyName();
     assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
@@ -415,9 +415,9 @@ class ZfsDriverTest extends DriverContract {
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
       List<String> words = List.of(command.split(" "));
-      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("DeletionProof");
+      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("SafeToDeleteProof");
       assertThatThrownBy(() -> zfs.runWithInput(words, to -> {}))
-          .hasMessageContaining("DeletionProof");
+          .hasMessageContaining("SafeToDeleteProof");
     }
     assertThatThrownBy(() -> zfs.run("receive", "-us", "a/b -F"))
         .hasMessageContaining("exit code 1");
@@ -443,7 +443,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void refusesToSendStreamThatWasNotOffered() throws IOException {
+  void refusesStreamRequestWithUnknownPathBaseOrResumeToken() throws IOException {
     SnapshotOffer offer = a.driver.createOffer(generation(1));
     for (SnapshotOffer.StreamRequest request :
         List.of(
@@ -455,7 +455,7 @@ class ZfsDriverTest extends DriverContract {
               DatasetException.class,
               e ->
                   assertThat(DatasetException.reasonOf(e))
-                      .isEqualTo(DatasetException.Reason.REFUSED));
+                      .isEqualTo(DatasetException.FailureReason.REFUSED));
     }
   }
 }

@@ -57,7 +57,7 @@ class StreamTest {
   }
 
   @Test
-  void responseIsEitherCompleteOrFails() throws IOException {
+  void clientGetsErrorWhenServerFailsMidResponse() throws IOException {
     AtomicBoolean fails = new AtomicBoolean();
     try (DatasetStreamServer server =
         new DatasetStreamServer(

@@ -89,9 +89,9 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
     FileSetCoordinator leader = new FileSetCoordinator(now, loop);
     sets = now;
     readiness = new FileSetReadiness(now);
-    wakeLeaderLoop = leader::runNow;
-    now.start(leader::scheduleDecision);
-    leader.runNow();
+    wakeLeaderLoop = leader::schedulePeriodicWorkNow;
+    now.start(leader::scheduleRolloutCheck);
+    leader.schedulePeriodicWorkNow();
   }
 
   /** Completes immediately, because taking over the VIP must not wait for file sets. */
@@ -108,7 +108,7 @@ public final class ClusterFiles extends FileSetOperatorCommands implements Clust
 
   @Override
   public CompletableFuture<byte[]> answer(String from, byte[] question) {
-    return requireStarted().requestHandler().handle(from, question);
+    return localSetsOrThrow().requestHandler().handle(from, question);
   }
 
   private void onVersionsChanged(String set) {

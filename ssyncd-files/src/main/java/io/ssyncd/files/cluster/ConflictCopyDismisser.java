@@ -1,6 +1,6 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
@@ -13,21 +13,22 @@ import java.util.concurrent.CompletableFuture;
 final class ConflictCopyDismisser {
   private ConflictCopyDismisser() {}
 
-  static CompletableFuture<List<Dismissal>> dismissOnAllMembers(LocalFileSets sets, String set) {
-    if (!sets.peers().setNames().contains(set)) {
+  static CompletableFuture<List<ConflictDismissalResult>> dismissOnAllMembers(
+      LocalFileSets sets, String set) {
+    if (!sets.peerStates().setNames().contains(set)) {
       throw new IllegalArgumentException("no member has a file set named " + set);
     }
     // Poll the members first, so that the request reaches every member that currently reports
     // conflict copies.
-    return sets.peers()
+    return sets.peerStates()
         .refresh()
         .thenCompose(refreshed -> dismissOnMembersWithCopies(sets, set))
-        .thenCompose(results -> sets.peers().refresh().thenApply(refreshed -> results));
+        .thenCompose(results -> sets.peerStates().refresh().thenApply(refreshed -> results));
   }
 
-  private static CompletableFuture<List<Dismissal>> dismissOnMembersWithCopies(
+  private static CompletableFuture<List<ConflictDismissalResult>> dismissOnMembersWithCopies(
       LocalFileSets sets, String set) {
-    List<CompletableFuture<Dismissal>> results =
+    List<CompletableFuture<ConflictDismissalResult>> results =
         sets.context().link().members().stream()
             .filter(member -> reportedCopyCount(sets, member, set) > 0)
             .map(member -> dismissOnMember(sets, member, set))
@@ -37,23 +38,25 @@ final class ConflictCopyDismisser {
   }
 
   private static int reportedCopyCount(LocalFileSets sets, ClusterLink.Member member, String set) {
-    FileSetMemberState state = sets.peers().stateOf(member, set);
+    FileSetMemberState state = sets.peerStates().stateOf(member, set);
     return state == null ? 0 : state.displaced().count();
   }
 
-  private static CompletableFuture<Dismissal> dismissOnMember(
+  private static CompletableFuture<ConflictDismissalResult> dismissOnMember(
       LocalFileSets sets, ClusterLink.Member member, String set) {
     int reported = reportedCopyCount(sets, member, set);
-    Bytes request = FileSetPeerRequest.dismissRequest(set).encode();
+    Bytes request = FileSetPeerRequest.createDismissConflictCopiesRequest(set).encode();
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request.toArray())
             : sets.context().link().ask(member.name(), request);
     return response
-        .thenApply(bytes -> new Dismissal(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
+        .thenApply(
+            bytes ->
+                new ConflictDismissalResult(member.name(), ByteBuffer.wrap(bytes).getInt(), null))
         .exceptionally(
             error ->
-                new Dismissal(
+                new ConflictDismissalResult(
                     member.name(),
                     reported,
                     FileSetContext.remoteErrorMessage(member.name(), error)));

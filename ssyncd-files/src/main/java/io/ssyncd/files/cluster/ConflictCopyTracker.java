@@ -103,7 +103,7 @@ final class ConflictCopyTracker {
   }
 
   /** Stops reporting all conflict copies, and returns how many there were. */
-  int dismiss() throws IOException {
+  int dismissAllCopies() throws IOException {
     List<DisplacedEdit> dismissed = tree.displacedEdits();
     tree.dismissConflictCopies();
     log.info(

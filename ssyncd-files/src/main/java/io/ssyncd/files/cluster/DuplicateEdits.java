@@ -17,7 +17,7 @@ final class DuplicateEdits {
    * class implement this interface.
    */
   @FunctionalInterface
-  interface Detector {
+  interface DuplicateEditDetector {
     boolean hasDuplicate(Manifest installed, Manifest local, Manifest incoming);
   }
 
@@ -27,7 +27,8 @@ final class DuplicateEdits {
    * Returns whether the local directory already contains at least one of the file changes between
    * the {@code base} and {@code incoming} versions.
    */
-  static boolean hasDuplicateEditBeforeInstall(Manifest base, Manifest local, Manifest incoming) {
+  static boolean isIncomingChangeAlreadyMadeLocally(
+      Manifest base, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> before = base.byPath();
     Map<String, TreeEntry> here = local.byPath();
     return incoming.entries().stream()
@@ -41,7 +42,7 @@ final class DuplicateEdits {
    * outgoing}) version already has, and the {@code incoming} version would remove that content.
    * Such a write is visible only in the file's modification time.
    */
-  static boolean hasDuplicateEditAfterInstall(
+  static boolean wouldReplaceFileRewrittenWithSameContent(
       Manifest outgoing, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> here = local.byPath();
     Map<String, TreeEntry> after = incoming.byPath();

@@ -117,7 +117,7 @@ final class FileSetBlobFetcher {
       String member, String set, Hash manifest, List<Hash> missing, BlobStore.Batch batch)
       throws IOException {
     byte[] response =
-        sendRequest(member, FileSetPeerRequest.completeBlobsRequest(set, manifest, missing));
+        sendRequest(member, FileSetPeerRequest.createSmallBlobsRequest(set, manifest, missing));
     counters.add("fetched_bytes", response.length);
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(response));
     int fetched = 0;
@@ -172,7 +172,9 @@ final class FileSetBlobFetcher {
      */
     private boolean fetchNextChunkIfNeeded() throws IOException {
       while (at == chunk.length && !last) {
-        chunk = sendRequest(member, FileSetPeerRequest.chunkRequest(set, manifest, hash, offset));
+        chunk =
+            sendRequest(
+                member, FileSetPeerRequest.createBlobChunkRequest(set, manifest, hash, offset));
         at = 0;
         offset += chunk.length;
         last = chunk.length < FileSetPeerRequest.CHUNK_BYTES;

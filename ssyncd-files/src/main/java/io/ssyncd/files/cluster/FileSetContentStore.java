@@ -53,7 +53,7 @@ final class FileSetContentStore {
    * finished, so garbage collection must not run meanwhile.
    */
   @FunctionalInterface
-  interface StoreOperation<T, E extends Exception> {
+  interface BlobStoringOperation<T, E extends Exception> {
     T run() throws IOException, E;
   }
 
@@ -104,8 +104,8 @@ final class FileSetContentStore {
    * @param tree stores the file contents and returns their manifest
    * @return the manifest's hash
    */
-  <E extends Exception> Hash storeAndPin(String set, String use, StoreOperation<Manifest, E> tree)
-      throws IOException, E {
+  <E extends Exception> Hash storeAndPin(
+      String set, String use, BlobStoringOperation<Manifest, E> tree) throws IOException, E {
     return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
           Manifest manifest = tree.run();
@@ -134,7 +134,7 @@ final class FileSetContentStore {
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
-  <T, E extends Exception> T runWithGarbageCollectionSuspended(StoreOperation<T, E> operation)
+  <T, E extends Exception> T runWithGarbageCollectionSuspended(BlobStoringOperation<T, E> operation)
       throws IOException, E {
     gcLock.readLock().lock();
     try {
@@ -165,13 +165,13 @@ final class FileSetContentStore {
    * have filled another member's disk.
    */
   Set<Hash> manifestsRetainedBy(String member) {
-    return manifestsOfVersions(
+    return manifestHashesOfMatchingVersions(
         each -> each.state() != State.DROPPED || each.author().equals(member));
   }
 
-  private Set<Hash> manifestsOfVersions(Predicate<FileSetVersion> which) {
+  private Set<Hash> manifestHashesOfMatchingVersions(Predicate<FileSetVersion> which) {
     Set<Hash> manifests = new HashSet<>();
-    for (FileSetVersionHistory versions : table.all().values()) {
+    for (FileSetVersionHistory versions : table.historiesByFileSet().values()) {
       versions.all().stream().filter(which).map(FileSetVersion::manifest).forEach(manifests::add);
     }
     return manifests;
@@ -195,7 +195,7 @@ final class FileSetContentStore {
           named.addAll(load(manifest).contents);
         }
       }
-      named.addAll(manifestsOfVersions(each -> true));
+      named.addAll(manifestHashesOfMatchingVersions(each -> true));
       blobs.retainOnly(named);
       return true;
     } finally {

@@ -71,7 +71,7 @@ final class FileSetCoordinator {
    * Starts the loop, or runs it immediately after a version has changed. Never blocks, and may be
    * called from any thread.
    */
-  void runNow() {
+  void schedulePeriodicWorkNow() {
     if (!runScheduled.getAndSet(true)) {
       executeOnLoop(this::runAndReschedule);
     }
@@ -80,7 +80,7 @@ final class FileSetCoordinator {
   /**
    * Schedules an immediate check of whether a rollout can advance. May be called from any thread.
    */
-  void scheduleDecision() {
+  void scheduleRolloutCheck() {
     executeOnLoop(this::advanceRollout);
   }
 
@@ -101,7 +101,7 @@ final class FileSetCoordinator {
   }
 
   private boolean isRolloutInProgress() {
-    return context.table().all().values().stream()
+    return context.table().historiesByFileSet().values().stream()
         .anyMatch(versions -> versions.inProgress() != null);
   }
 
@@ -128,10 +128,10 @@ final class FileSetCoordinator {
       rolloutPlanners.clear();
     }
     if (!leads || now - lastRunNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
-      sets.peers().resetAbsenceTimer();
+      sets.peerStates().resetAbsenceTimer();
     }
     lastRunNanos = now;
-    sets.peers().poll(leads && isRolloutInProgress());
+    sets.peerStates().publishDigestAndPollPeers(leads && isRolloutInProgress());
     advanceRollout();
     if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
       lastGcCheckNanos = now;
@@ -141,12 +141,12 @@ final class FileSetCoordinator {
 
   private void advanceRollout() {
     if (context.link().leads()) {
-      context.table().all().forEach(this::advanceRollout);
+      context.table().historiesByFileSet().forEach(this::advanceRollout);
     }
   }
 
   private void advanceRollout(String name, FileSetVersionHistory versions) {
-    FileSetWorker own = sets.find(name);
+    FileSetWorker own = sets.findWorker(name);
     @Nullable FileSet set = own == null ? null : own.tree().set();
     FileSetLogEntry step =
         proposing.contains(name)
@@ -158,9 +158,9 @@ final class FileSetCoordinator {
                         new FileSetRolloutPlanner(
                             name,
                             context.timings(),
-                            sets.peers()::stateOf,
+                            sets.peerStates()::stateOf,
                             (member, version) -> requestReload(member, name, version)))
-                .nextStep(versions, sets.peers().membersToAwait(name, set), System.nanoTime());
+                .nextStep(versions, sets.peerStates().membersToAwait(name, set), System.nanoTime());
     if (step != null) {
       log.info("{}", step);
       proposing.add(name);
@@ -189,12 +189,14 @@ final class FileSetCoordinator {
   }
 
   private void requestReload(ClusterLink.Member member, String name, long version) {
-    FileSetWorker own = sets.find(name);
+    FileSetWorker own = sets.findWorker(name);
     if (!member.self()) {
       var unused =
           context
               .link()
-              .ask(member.name(), FileSetPeerRequest.reloadRequest(name, version).encode())
+              .ask(
+                  member.name(),
+                  FileSetPeerRequest.createServiceReloadRequest(name, version).encode())
               .exceptionally(
                   error -> {
                     log.debug(

@@ -19,12 +19,12 @@ final class FileSetCounters {
     for (String name : NAMES) {
       counts.put(name, 0L);
     }
-    for (RefusedException.Reason reason : RefusedException.Reason.values()) {
+    for (RefusedException.RefusalReason reason : RefusedException.RefusalReason.values()) {
       counts.put(refusalCounterName(reason), 0L);
     }
   }
 
-  private static String refusalCounterName(RefusedException.Reason reason) {
+  private static String refusalCounterName(RefusedException.RefusalReason reason) {
     return "refused_" + reason.name().toLowerCase(Locale.ROOT);
   }
 
@@ -32,7 +32,7 @@ final class FileSetCounters {
     counts.merge(name, delta, Long::sum);
   }
 
-  void countRefusal(RefusedException.Reason reason) {
+  void countRefusal(RefusedException.RefusalReason reason) {
     add(refusalCounterName(reason), 1);
   }
 

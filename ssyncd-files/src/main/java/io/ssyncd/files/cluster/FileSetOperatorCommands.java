@@ -1,6 +1,6 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
@@ -39,7 +39,7 @@ abstract class FileSetOperatorCommands implements FileSets {
    *
    * @throws IllegalStateException if replication has not started
    */
-  final LocalFileSets requireStarted() {
+  final LocalFileSets localSetsOrThrow() {
     LocalFileSets now = localSetsOrNull();
     if (now == null) {
       throw new IllegalStateException("file set replication has not started yet");
@@ -48,11 +48,11 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   private FileSetContext context() {
-    return requireStarted().context();
+    return localSetsOrThrow().context();
   }
 
   private FileSetWorker requireSet(String set) {
-    FileSetWorker found = requireStarted().find(set);
+    FileSetWorker found = localSetsOrThrow().findWorker(set);
     if (found == null) {
       throw new IllegalArgumentException("this member has no file set named " + set);
     }
@@ -62,7 +62,9 @@ abstract class FileSetOperatorCommands implements FileSets {
   @Override
   public List<FileSetStatus> status() {
     LocalFileSets now = localSetsOrNull();
-    return now == null ? List.of() : now.all().values().stream().map(this::status).toList();
+    return now == null
+        ? List.of()
+        : now.workersByName().values().stream().map(this::status).toList();
   }
 
   private FileSetStatus status(FileSetWorker worker) {
@@ -74,7 +76,9 @@ abstract class FileSetOperatorCommands implements FileSets {
             .map(
                 member ->
                     memberStatus(
-                        member, requireStarted().peers().stateOf(member, set.name()), current))
+                        member,
+                        localSetsOrThrow().peerStates().stateOf(member, set.name()),
+                        current))
             .toList();
     return new FileSetStatus(set, versions.current(), versions.inProgress(), members);
   }
@@ -82,7 +86,8 @@ abstract class FileSetOperatorCommands implements FileSets {
   private static FileSetStatus.MemberCopyStatus memberStatus(
       ClusterLink.Member member, @Nullable FileSetMemberState reported, long current) {
     if (reported == null) {
-      return FileSetStatus.MemberCopyStatus.unreported(member.name(), member.reachable());
+      return FileSetStatus.MemberCopyStatus.forMemberWithoutReport(
+          member.name(), member.reachable());
     }
     boolean holds = reported.matchesVersion() && reported.liveVersion() == current;
     boolean equal =
@@ -111,7 +116,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   @Override
   public CompletableFuture<FileSetStatus> verify(String set) {
     FileSetWorker worker = requireSet(set);
-    return new FileSetRescan(requireStarted(), worker)
+    return new FileSetRescan(localSetsOrThrow(), worker)
         .rescan(FileSetPeerStates.membersHoldingSet(context().link(), worker.tree().set()))
         .thenApply(done -> status(worker));
   }
@@ -173,14 +178,14 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   @Override
-  public CompletableFuture<FileSetVersion> restoreLastKnown(String set) {
+  public CompletableFuture<FileSetVersion> restoreLastStoredVersion(String set) {
     FileSetWorker worker = requireSet(set);
     return callOnSetThread(worker, worker::restoreLastKnown);
   }
 
   @Override
-  public CompletableFuture<List<Dismissal>> dismiss(String set) {
-    return ConflictCopyDismisser.dismissOnAllMembers(requireStarted(), set);
+  public CompletableFuture<List<ConflictDismissalResult>> dismissConflictCopies(String set) {
+    return ConflictCopyDismisser.dismissOnAllMembers(localSetsOrThrow(), set);
   }
 
   @Override
@@ -197,7 +202,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     SortedMap<String, T> values = new TreeMap<>();
     LocalFileSets now = localSetsOrNull();
     if (now != null) {
-      now.all().forEach((name, set) -> values.put(name, value.apply(set)));
+      now.workersByName().forEach((name, set) -> values.put(name, value.apply(set)));
     }
     return values;
   }
@@ -229,7 +234,7 @@ abstract class FileSetOperatorCommands implements FileSets {
     if (!worker.trySubmit(task)) {
       done.completeExceptionally(
           new RefusedException(
-              RefusedException.Reason.BUSY,
+              RefusedException.RefusalReason.BUSY,
               "too many requests are pending for this file set. Try again later"));
     }
   }
@@ -245,7 +250,7 @@ abstract class FileSetOperatorCommands implements FileSets {
             .filter(each -> each.name().equals(of))
             .findFirst();
     if (member.isPresent()) {
-      return new FileSetRescan(requireStarted(), worker)
+      return new FileSetRescan(localSetsOrThrow(), worker)
           .rescan(List.of(member.get()))
           .thenCompose(
               done -> callOnSetThread(worker, () -> fetchMemberManifest(set, member.get())));
@@ -268,7 +273,7 @@ abstract class FileSetOperatorCommands implements FileSets {
   }
 
   private Manifest fetchMemberManifest(String set, ClusterLink.Member member) throws IOException {
-    FileSetMemberState state = requireStarted().peers().stateOf(member, set);
+    FileSetMemberState state = localSetsOrThrow().peerStates().stateOf(member, set);
     if (state == null || state.read() == null) {
       String why = state == null ? "" : state.problem();
       throw new IOException(
@@ -300,8 +305,8 @@ abstract class FileSetOperatorCommands implements FileSets {
       return List.of();
     }
     List<Warning> all = new ArrayList<>();
-    now.all().values().forEach(set -> all.addAll(FileSetWarnings.collect(now, set)));
-    now.peers()
+    now.workersByName().values().forEach(set -> all.addAll(FileSetWarnings.collect(now, set)));
+    now.peerStates()
         .setNames()
         .forEach(set -> all.addAll(FileSetWarnings.clusterWideWarnings(now, set)));
     return all;
@@ -315,7 +320,9 @@ abstract class FileSetOperatorCommands implements FileSets {
     }
     SortedMap<String, Long> all = new TreeMap<>(now.context().counters().snapshot());
     long overflows =
-        now.all().values().stream().mapToLong(set -> set.tree().watchOverflowCount()).sum();
+        now.workersByName().values().stream()
+            .mapToLong(set -> set.tree().watchOverflowCount())
+            .sum();
     all.put("overflows", overflows);
     return all;
   }
@@ -323,6 +330,6 @@ abstract class FileSetOperatorCommands implements FileSets {
   @Override
   public void reconfigure(FileSet set) {
     FileSetWorker unused = requireSet(set.name());
-    requireStarted().reconfigure(set);
+    localSetsOrThrow().reconfigure(set);
   }
 }

@@ -19,7 +19,8 @@ import java.util.List;
  * @param manifest the hash of the manifest that references the requested contents
  * @param hashes the hashes of the requested contents, or of the manifest itself
  */
-record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, List<Hash> hashes) {
+record FileSetPeerRequest(
+    RequestType kind, String set, long number, Hash manifest, List<Hash> hashes) {
   /**
    * The maximum amount of file content in one response. Larger responses would delay Raft
    * heartbeats.
@@ -31,7 +32,7 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
 
   private static final Hash NO_MANIFEST = Hash.of(new byte[0]);
 
-  enum Kind {
+  enum RequestType {
     /** Requests the {@link FileSetMemberState} of all of the member's file sets. */
     STATES,
     /**
@@ -61,32 +62,33 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
     DISMISS
   }
 
-  static FileSetPeerRequest statesRequest() {
-    return new FileSetPeerRequest(Kind.STATES, "", 0, NO_MANIFEST, List.of());
+  static FileSetPeerRequest createFileSetStatesRequest() {
+    return new FileSetPeerRequest(RequestType.STATES, "", 0, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest chunkRequest(String set, Hash manifest, Hash hash, long offset) {
-    return new FileSetPeerRequest(Kind.CHUNK, set, offset, manifest, List.of(hash));
+  static FileSetPeerRequest createBlobChunkRequest(
+      String set, Hash manifest, Hash hash, long offset) {
+    return new FileSetPeerRequest(RequestType.CHUNK, set, offset, manifest, List.of(hash));
   }
 
-  static FileSetPeerRequest reloadRequest(String set, long version) {
-    return new FileSetPeerRequest(Kind.RELOAD, set, version, NO_MANIFEST, List.of());
+  static FileSetPeerRequest createServiceReloadRequest(String set, long version) {
+    return new FileSetPeerRequest(RequestType.RELOAD, set, version, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest rescanRequest(String set) {
-    return new FileSetPeerRequest(Kind.VERIFY, set, 0, NO_MANIFEST, List.of());
+  static FileSetPeerRequest createRescanRequest(String set) {
+    return new FileSetPeerRequest(RequestType.VERIFY, set, 0, NO_MANIFEST, List.of());
   }
 
-  static FileSetPeerRequest dismissRequest(String set) {
-    return new FileSetPeerRequest(Kind.DISMISS, set, 0, NO_MANIFEST, List.of());
+  static FileSetPeerRequest createDismissConflictCopiesRequest(String set) {
+    return new FileSetPeerRequest(RequestType.DISMISS, set, 0, NO_MANIFEST, List.of());
   }
 
   /**
    * Creates a request for the complete contents of the first {@link #MAX_BLOBS_PER_REQUEST} hashes.
    */
-  static FileSetPeerRequest completeBlobsRequest(String set, Hash manifest, List<Hash> hashes) {
+  static FileSetPeerRequest createSmallBlobsRequest(String set, Hash manifest, List<Hash> hashes) {
     return new FileSetPeerRequest(
-        Kind.WHOLE,
+        RequestType.WHOLE,
         set,
         0,
         manifest,
@@ -114,7 +116,7 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
   static FileSetPeerRequest decode(byte[] encoded) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(encoded));
     int kind = in.readUnsignedByte();
-    if (kind >= Kind.values().length) {
+    if (kind >= RequestType.values().length) {
       throw new IOException("this release does not support file set requests of type " + kind);
     }
     String set = in.readUTF();
@@ -124,6 +126,6 @@ record FileSetPeerRequest(Kind kind, String set, long number, Hash manifest, Lis
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       hashes.add(FileSetLogEntry.readHash(in));
     }
-    return new FileSetPeerRequest(Kind.values()[kind], set, number, manifest, hashes);
+    return new FileSetPeerRequest(RequestType.values()[kind], set, number, manifest, hashes);
   }
 }

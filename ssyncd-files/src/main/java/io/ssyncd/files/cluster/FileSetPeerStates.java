@@ -67,7 +67,7 @@ final class FileSetPeerStates {
    *
    * @param urgent whether to query every reachable load balancer, even if its digest is unchanged
    */
-  void poll(boolean urgent) {
+  void publishDigestAndPollPeers(boolean urgent) {
     link.publish(
         Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -91,7 +91,7 @@ final class FileSetPeerStates {
 
   /** Polls every reachable balancer, even if its state seems unchanged. */
   void pollAll() {
-    poll(/* urgent= */ true);
+    publishDigestAndPollPeers(/* urgent= */ true);
   }
 
   private void requestStates(String member, Bytes stateDigest) {
@@ -113,7 +113,7 @@ final class FileSetPeerStates {
   }
 
   private CompletableFuture<Void> fetchStates(String member, Bytes stateDigest) {
-    return link.ask(member, FileSetPeerRequest.statesRequest().encode())
+    return link.ask(member, FileSetPeerRequest.createFileSetStatesRequest().encode())
         .thenAccept(response -> handleResponse(member, response, stateDigest))
         .exceptionally(
             error -> {

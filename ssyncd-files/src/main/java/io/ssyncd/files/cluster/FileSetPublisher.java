@@ -7,7 +7,7 @@ import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
@@ -32,12 +32,13 @@ final class FileSetPublisher {
   private final OwnVersionTracker ownVersions;
   private final Executor setExecutor;
   private final Supplier<String> publishBlocker;
-  private final Map<CompletableFuture<FileSetVersion>, AwaitedVersion> awaited = new HashMap<>();
+  private final Map<CompletableFuture<FileSetVersion>, VersionAwaitingRollout> awaited =
+      new HashMap<>();
   private final List<DeferredRequest> deferred = new ArrayList<>();
   private int proposalsInFlight;
 
   /** A committed version whose outcome a local caller awaits, and the time of its proposal. */
-  private record AwaitedVersion(long number, long sinceNanos) {}
+  private record VersionAwaitingRollout(long number, long sinceNanos) {}
 
   /** A publish request that is retried once the version in progress has finished. */
   private record DeferredRequest(
@@ -92,26 +93,26 @@ final class FileSetPublisher {
                 : tree.prepareForPublishing(before, force);
     ProposalSource source =
         from.isEmpty() ? ProposalSource.LIVE_DIRECTORY : ProposalSource.IMPORTED;
-    publish(collector, source, new Options(note, dryRun), done);
+    publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
   /** Publishes the edits that the last scan of the live directory found. */
-  void publishScanned(CompletableFuture<FileSetVersion> done) {
+  void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
         tree::prepareLastScanForPublishing,
         ProposalSource.LIVE_DIRECTORY,
-        Options.withoutDryRun(""),
+        PublishOptions.withoutDryRun(""),
         done);
   }
 
   private void publish(
       ManifestCollector collector,
       ProposalSource source,
-      Options options,
+      PublishOptions options,
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
     try {
-      FileSetVersionHistory history = versionsIfPublishable(retry, done);
+      FileSetVersionHistory history = checkPublishAllowedOrDefer(retry, done);
       if (history == null) {
         return;
       }
@@ -151,7 +152,7 @@ final class FileSetPublisher {
   void restore(long number, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> restore(number, done);
     try {
-      FileSetVersionHistory history = versionsIfPublishable(retry, done);
+      FileSetVersionHistory history = checkPublishAllowedOrDefer(retry, done);
       if (history == null) {
         return;
       }
@@ -191,7 +192,7 @@ final class FileSetPublisher {
       propose(
           history,
           restoredVersion.manifest(),
-          Options.withoutDryRun("restored from version " + restoredVersion.number()),
+          PublishOptions.withoutDryRun("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (RefusedException e) {
@@ -226,7 +227,7 @@ final class FileSetPublisher {
    *
    * @param retry repeats a deferred request after the rollout
    */
-  private @Nullable FileSetVersionHistory versionsIfPublishable(
+  private @Nullable FileSetVersionHistory checkPublishAllowedOrDefer(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws RefusedException {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.inProgress();
@@ -236,11 +237,11 @@ final class FileSetPublisher {
     }
     String why = publishBlocker.get();
     if (!why.isEmpty()) {
-      throw new RefusedException(Reason.CONFLICT, why);
+      throw new RefusedException(RefusalReason.CONFLICT, why);
     }
     if (history.currentNumber() != 0 && !hasAppliedCurrentVersion(history)) {
       throw new RefusedException(
-          Reason.CONFLICT,
+          RefusalReason.CONFLICT,
           "this member has not applied the current version ("
               + history.currentNumber()
               + ") yet, so it cannot publish");
@@ -268,7 +269,7 @@ final class FileSetPublisher {
       throws RefusedException {
     if (!first.author().equals(context.self()) && first.number() != tree.liveVersion()) {
       throw new RefusedException(
-          Reason.CONFLICT,
+          RefusalReason.CONFLICT,
           first.author()
               + " published version "
               + first.number()
@@ -280,7 +281,7 @@ final class FileSetPublisher {
   private void propose(
       FileSetVersionHistory history,
       Hash manifest,
-      Options options,
+      PublishOptions options,
       Runnable retry,
       CompletableFuture<FileSetVersion> done) {
     long sinceNanos = System.nanoTime();
@@ -319,7 +320,7 @@ final class FileSetPublisher {
     } else if (next == null) {
       done.completeExceptionally(
           new RefusedException(
-              Reason.BOUND,
+              RefusalReason.BOUND,
               "the cluster has reached its limit of "
                   + FileSetVersionTable.MAX_SETS
                   + " file sets"));
@@ -330,7 +331,7 @@ final class FileSetPublisher {
         failWithRefusal(e, done);
       }
     } else {
-      awaited.put(done, new AwaitedVersion(next.number(), sinceNanos));
+      awaited.put(done, new VersionAwaitingRollout(next.number(), sinceNanos));
     }
   }
 
@@ -363,7 +364,7 @@ final class FileSetPublisher {
     if (before != null && before.state() == State.BACK) {
       failWithRefusal(
           new RefusedException(
-              Reason.CONFLICT,
+              RefusalReason.CONFLICT,
               "version "
                   + before.number()
                   + " was rolled back, and local edits made on top of that version were saved as"
@@ -377,7 +378,7 @@ final class FileSetPublisher {
 
   private void completeRequestIfRolloutEnded(
       @Nullable FileSetVersion version,
-      AwaitedVersion pending,
+      VersionAwaitingRollout pending,
       CompletableFuture<FileSetVersion> done) {
     if (version == null) {
       awaited.remove(done);
@@ -408,9 +409,9 @@ final class FileSetPublisher {
    *
    * @param dryRun whether the members only check the version and never install it
    */
-  private record Options(String note, boolean dryRun) {
-    static Options withoutDryRun(String note) {
-      return new Options(note, /* dryRun= */ false);
+  private record PublishOptions(String note, boolean dryRun) {
+    static PublishOptions withoutDryRun(String note) {
+      return new PublishOptions(note, /* dryRun= */ false);
     }
   }
 }

@@ -26,10 +26,10 @@ final class FileSetReadiness {
    *     replicated
    * @param sinceNanos when the period began
    */
-  private record Lag(long version, boolean deliberate, long sinceNanos) {}
+  private record OutOfSyncPeriod(long version, boolean deliberate, long sinceNanos) {}
 
   private final LocalFileSets sets;
-  private final Map<String, Lag> lags = new HashMap<>();
+  private final Map<String, OutOfSyncPeriod> lags = new HashMap<>();
 
   FileSetReadiness(LocalFileSets sets) {
     this.sets = sets;
@@ -41,20 +41,21 @@ final class FileSetReadiness {
    */
   synchronized Map<String, Readiness> readinessByFileSet(long nowNanos) {
     Map<String, Readiness> subjects = new TreeMap<>();
-    for (FileSetWorker worker : sets.all().values()) {
+    for (FileSetWorker worker : sets.workersByName().values()) {
       FileSetVersion current = sets.context().table().historyOf(worker.name()).current();
       if (current == null) {
         continue;
       }
       FileSetMemberState state = worker.state();
-      Readiness found = evaluate(worker, state, current.number());
-      Lag lag = lags.get(worker.name());
+      Readiness found = determineReadiness(worker, state, current.number());
+      OutOfSyncPeriod lag = lags.get(worker.name());
       if (found.equals(Readiness.READY)) {
         lags.remove(worker.name());
       } else if (lag == null
           || lag.version() != state.liveVersion()
           || lag.deliberate() != found.deliberate()) {
-        lags.put(worker.name(), new Lag(state.liveVersion(), found.deliberate(), nowNanos));
+        lags.put(
+            worker.name(), new OutOfSyncPeriod(state.liveVersion(), found.deliberate(), nowNanos));
         found = Readiness.READY;
       } else if (nowNanos - lag.sinceNanos() <= Readiness.MAX_DELAY.toNanos()) {
         found = Readiness.READY;
@@ -81,14 +82,15 @@ final class FileSetReadiness {
     }
     return balancers.stream()
         .filter(member -> !member.self() && member.reachable())
-        .flatMap(member -> sets.peers().statesOf(member).entrySet().stream())
-        .filter(set -> sets.find(set.getKey()) == null && set.getValue().liveVersion() != 0)
+        .flatMap(member -> sets.peerStates().statesOf(member).entrySet().stream())
+        .filter(set -> sets.findWorker(set.getKey()) == null && set.getValue().liveVersion() != 0)
         .filter(set -> set.getValue().settingsDigest().isForAllBalancers())
         .map(Map.Entry::getKey)
         .collect(Collectors.toSet());
   }
 
-  static Readiness evaluate(FileSetWorker worker, FileSetMemberState state, long current) {
+  static Readiness determineReadiness(
+      FileSetWorker worker, FileSetMemberState state, long current) {
     if (!worker.scanError().isEmpty()) {
       return Readiness.notReady(
           worker.isDirectoryMissing()
@@ -104,7 +106,7 @@ final class FileSetReadiness {
     if (state.reloaded().hasVersionAndState(current, FileSetStepProgress.State.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + current);
     }
-    if (worker.localEditPublisher().refusalReason() == RefusedException.Reason.SHRUNK) {
+    if (worker.localEditPublisher().refusalReason() == RefusedException.RefusalReason.SHRUNK) {
       return Readiness.notReady("more than half of the files were deleted on this member");
     }
     return state.matchesVersion() || state.digest() == null

@@ -43,7 +43,7 @@ final class FileSetRequestHandler {
   CompletableFuture<byte[]> handle(String from, byte[] bytes) {
     try {
       FileSetPeerRequest request = FileSetPeerRequest.decode(bytes);
-      if (request.kind() == FileSetPeerRequest.Kind.STATES) {
+      if (request.kind() == FileSetPeerRequest.RequestType.STATES) {
         return CompletableFuture.completedFuture(FileSetMemberState.encode(localStates()));
       }
       FileSetWorker set = sets.get(request.set());
@@ -110,7 +110,7 @@ final class FileSetRequestHandler {
               + " contains the requested hashes "
               + request.hashes());
     }
-    return request.kind() == FileSetPeerRequest.Kind.WHOLE
+    return request.kind() == FileSetPeerRequest.RequestType.WHOLE
         ? readSmallBlobs(request.hashes())
         : context
             .contents()

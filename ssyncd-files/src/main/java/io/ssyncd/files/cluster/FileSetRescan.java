@@ -28,7 +28,7 @@ final class FileSetRescan {
     return CompletableFuture.allOf(
         members.stream()
             .filter(ClusterLink.Member::reachable)
-            .filter(member -> sets.peers().stateOf(member, worker.name()) != null)
+            .filter(member -> sets.peerStates().stateOf(member, worker.name()) != null)
             .map(
                 member ->
                     requestRescan(member)
@@ -43,19 +43,19 @@ final class FileSetRescan {
    * Starts a rescan on a member, and returns the start time in milliseconds by that member's clock.
    */
   private CompletableFuture<Long> requestRescan(ClusterLink.Member member) {
-    byte[] request = FileSetPeerRequest.rescanRequest(worker.name()).encode().toArray();
+    byte[] request = FileSetPeerRequest.createRescanRequest(worker.name()).encode().toArray();
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request)
             : sets.context()
                 .link()
-                .ask(member.name(), FileSetPeerRequest.rescanRequest(worker.name()).encode());
+                .ask(member.name(), FileSetPeerRequest.createRescanRequest(worker.name()).encode());
     return response.thenApply(bytes -> ByteBuffer.wrap(bytes).getLong());
   }
 
   private CompletableFuture<Void> pollUntilRescanned(
       ClusterLink.Member member, long atMs, long untilNanos) {
-    FileSetMemberState state = sets.peers().stateOf(member, worker.name());
+    FileSetMemberState state = sets.peerStates().stateOf(member, worker.name());
     if (state != null && state.lastScanMs() >= atMs) {
       return CompletableFuture.completedFuture(null);
     }
@@ -67,7 +67,7 @@ final class FileSetRescan {
                   + TIMEOUT.toSeconds()
                   + " s"));
     }
-    sets.peers().pollAll();
+    sets.peerStates().pollAll();
     long pause = sets.context().timings().tick().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))

@@ -64,12 +64,12 @@ final class FileSetStateFile {
    * Returns the last version that contains this member's edits and whose rollout is not yet known
    * to have succeeded, or 0 if there is none.
    */
-  long unconfirmedVersionWithLocalEdits() {
+  long unfinishedRolloutVersionWithLocalEdits() {
     return readLong(UNPROVEN);
   }
 
-  void saveUnconfirmedVersionWithLocalEdits(long version) throws IOException {
-    if (version != unconfirmedVersionWithLocalEdits()) {
+  void saveUnfinishedRolloutVersionWithLocalEdits(long version) throws IOException {
+    if (version != unfinishedRolloutVersionWithLocalEdits()) {
       Properties next = copyProperties();
       next.setProperty(UNPROVEN, Long.toString(version));
       write(next);
@@ -90,7 +90,7 @@ final class FileSetStateFile {
    * Persists the manifest hash of version {@code to} before it replaces version {@code from}. The
    * hashes of all other versions are discarded.
    */
-  void recordSwitch(long from, long to, Hash manifest) throws IOException {
+  void saveManifestHashBeforeInstall(long from, long to, Hash manifest) throws IOException {
     Properties next = copyProperties();
     next.keySet()
         .removeIf(name -> name.toString().startsWith(MANIFEST) && !name.equals(MANIFEST + from));
@@ -181,7 +181,7 @@ final class FileSetStateFile {
     Path next = file.resolveSibling(file.getFileName() + ".new");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     all.store(bytes, null);
-    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.FsyncMode.CONTENT);
     properties = all;
   }
 }

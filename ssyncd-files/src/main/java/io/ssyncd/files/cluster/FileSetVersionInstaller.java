@@ -124,11 +124,11 @@ final class FileSetVersionInstaller {
         install(wanted);
       }
       installer.discardStagedVersionsExcept(number);
-      ownVersions.processFinishedProposals();
+      ownVersions.handleRolloutOutcomes();
       FileSetVersion own =
-          context.table().historyOf(name).find(stateFile.unconfirmedVersionWithLocalEdits());
+          context.table().historyOf(name).find(stateFile.unfinishedRolloutVersionWithLocalEdits());
       if (own != null && own.state() == State.PROVEN) {
-        stateFile.saveUnconfirmedVersionWithLocalEdits(0);
+        stateFile.saveUnfinishedRolloutVersionWithLocalEdits(0);
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
@@ -228,7 +228,7 @@ final class FileSetVersionInstaller {
       if (each.state() == State.PROVEN && contents.isComplete(each.manifest())) {
         installer.discardStagedVersionsExcept(0);
         installer.prepare(each);
-        proposals.withdrawLiveProposals();
+        proposals.withdrawProposalsFromLiveDirectory();
         installer.switchTo(each, Cause.LAST_KNOWN);
         reloader.reload(each);
         return each;

@@ -65,7 +65,7 @@ final class FileSetVersionPreparer {
    * Marks that no version is staged any more. Call this after an attempt to install the staged
    * files, which either uses them up or may damage them.
    */
-  void reset() {
+  void forgetStagedVersion() {
     progress = FileSetStepProgress.NONE;
   }
 
@@ -89,7 +89,7 @@ final class FileSetVersionPreparer {
       if (version.state() == State.STAGED
           && proposals.isWithdrawn(context.table().historyOf(name), version)) {
         throw new RefusedException(
-            RefusedException.Reason.CONFLICT,
+            RefusedException.RefusalReason.CONFLICT,
             "ssyncdctl files restore --last-known cancelled this version before it was"
                 + " installed");
       }
@@ -97,7 +97,8 @@ final class FileSetVersionPreparer {
           number,
           context
               .contents()
-              .runWithGarbageCollectionSuspended(() -> fetch(version, saveRollbackContents)));
+              .runWithGarbageCollectionSuspended(
+                  () -> fetchManifestAndBlobs(version, saveRollbackContents)));
       acceptedVersion = number;
       progress = FileSetStepProgress.ofCompletedStep(number);
     } catch (RefusedException e) {
@@ -113,7 +114,7 @@ final class FileSetVersionPreparer {
     }
   }
 
-  private Manifest fetch(
+  private Manifest fetchManifestAndBlobs(
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, RefusedException {
     Hash hash = version.manifest();
@@ -159,7 +160,7 @@ final class FileSetVersionPreparer {
         if (acceptedVersion == number) {
           onAcceptedVersionFailed.accept(FileSetStepProgress.ofRefusedStep(number, why));
         }
-        throw new RefusedException(RefusedException.Reason.BOUND, why);
+        throw new RefusedException(RefusedException.RefusalReason.BOUND, why);
       }
       throw e;
     }

@@ -94,12 +94,13 @@ final class FileSetVersionSwitcher {
     }
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
-    FileSetVersion own = ownVersions.ownVersionBasedOn(versions, base);
+    FileSetVersion own = ownVersions.findVersionPublishedOnTopOf(versions, base);
     // Decide whether local edits can still be detected reliably. They are detected by comparing the
     // directory with the version that this member last published. That fails if the cluster has
     // pruned the version, or if the directory has no installed version and may be on another disk.
     // In both cases, the existing files must be saved as conflict copies.
-    boolean inDoubt = base == 0 ? own != null : ownVersions.mayHavePrunedOwnVersion(versions, base);
+    boolean inDoubt =
+        base == 0 ? own != null : ownVersions.isOwnVersionPossiblyPruned(versions, base);
     if (base == 0) {
       own = null;
     }
@@ -107,7 +108,7 @@ final class FileSetVersionSwitcher {
       // This member published a version from its directory but never recorded it as installed.
       // Record it now, because later local edits are based on that version.
       Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
-      stateFile.recordSwitch(base, own.number(), own.manifest());
+      stateFile.saveManifestHashBeforeInstall(base, own.number(), own.manifest());
       tree.markPublished(own.number(), proposed);
       base = own.number();
     }
@@ -117,18 +118,18 @@ final class FileSetVersionSwitcher {
     Manifest manifest = contents.load(next.manifest()).manifest();
     boolean preserveBase =
         hasEditsFromIncompleteRollout(versions, base)
-            || hasUserRewrittenFileOfRolledBackVersion(versions.find(base), manifest);
+            || wouldRollbackReplaceUserRewrittenFile(versions.find(base), manifest);
     boolean duplicate =
         next.state() != State.PROVEN
             && !madeFromLiveDirectory
-            && hasDuplicateEdit(base, manifest, DuplicateEdits::hasDuplicateEditBeforeInstall);
+            && hasDuplicateEdit(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // The new version contains a change that a user also made locally. Record that on disk before
       // changing any file, so that a rollback still saves the local edit after a crash during the
       // installation.
-      stateFile.saveUnconfirmedVersionWithLocalEdits(next.number());
+      stateFile.saveUnfinishedRolloutVersionWithLocalEdits(next.number());
     }
-    stateFile.recordSwitch(base, next.number(), next.manifest());
+    stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
     if (cause.keepsNonConflictingEdits() && madeFromLiveDirectory) {
       tree.markPublished(next.number(), manifest);
@@ -139,15 +140,16 @@ final class FileSetVersionSwitcher {
       Hash prunedManifestHash =
           preserveBase && versions.find(base) == null ? stateFile.manifestHashOf(base) : null;
       if (prunedManifestHash != null && contents.blobs().has(prunedManifestHash)) {
-        tree.preserveRolledBack(base, contents.load(prunedManifestHash).manifest(), manifest);
+        tree.saveRolledBackChangesAsConflictCopies(
+            base, contents.load(prunedManifestHash).manifest(), manifest);
       }
     }
     if (next.number() != base) {
       importedVersion =
           proposals.isProposedFromOtherDirectoryOrOldVersion(versions, next) ? next.number() : 0;
     }
-    stateFile.saveUnconfirmedVersionWithLocalEdits(
-        duplicate || isOwnEditWithIncompleteRollout(next) ? next.number() : 0);
+    stateFile.saveUnfinishedRolloutVersionWithLocalEdits(
+        duplicate || hasLocalEditsAndIsNotRolledOut(next) ? next.number() : 0);
     proposals.clear();
     contents.pin(name, "held", next.manifest());
     contents.unpin(name, "read");
@@ -171,8 +173,8 @@ final class FileSetVersionSwitcher {
   private boolean hasEditsFromIncompleteRollout(FileSetVersionHistory versions, long base) {
     FileSetVersion installed = versions.find(base);
     if (installed == null
-        ? base != 0 && stateFile.unconfirmedVersionWithLocalEdits() == base
-        : isOwnEditWithIncompleteRollout(installed)) {
+        ? base != 0 && stateFile.unfinishedRolloutVersionWithLocalEdits() == base
+        : hasLocalEditsAndIsNotRolledOut(installed)) {
       return true;
     }
     // An interrupted installation may have left files of a newer version in the directory. Check
@@ -183,20 +185,21 @@ final class FileSetVersionSwitcher {
                 each ->
                     each.number() > base
                         && each.state() == State.BACK
-                        && isOwnEditWithIncompleteRollout(each));
+                        && hasLocalEditsAndIsNotRolledOut(each));
   }
 
-  private boolean isOwnEditWithIncompleteRollout(FileSetVersion version) {
+  private boolean hasLocalEditsAndIsNotRolledOut(FileSetVersion version) {
     return version.state() != State.PROVEN
-        && (stateFile.unconfirmedVersionWithLocalEdits() == version.number()
+        && (stateFile.unfinishedRolloutVersionWithLocalEdits() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean hasUserRewrittenFileOfRolledBackVersion(
+  private boolean wouldRollbackReplaceUserRewrittenFile(
       @Nullable FileSetVersion installed, Manifest next) throws IOException {
     return installed != null
         && installed.state() == State.BACK
-        && hasDuplicateEdit(installed.number(), next, DuplicateEdits::hasDuplicateEditAfterInstall);
+        && hasDuplicateEdit(
+            installed.number(), next, DuplicateEdits::wouldReplaceFileRewrittenWithSameContent);
   }
 
   /**
@@ -204,8 +207,8 @@ final class FileSetVersionSwitcher {
    * versions. Returns true if the comparison fails, because a false positive only costs a conflict
    * copy.
    */
-  private boolean hasDuplicateEdit(long base, Manifest next, DuplicateEdits.Detector detector)
-      throws IOException {
+  private boolean hasDuplicateEdit(
+      long base, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {
     Hash baseManifestHash = base == 0 ? null : manifestOf(base);
     if (baseManifestHash == null) {
       return base != 0;

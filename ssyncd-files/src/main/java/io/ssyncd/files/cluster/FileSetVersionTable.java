@@ -55,7 +55,7 @@ final class FileSetVersionTable implements StateMachine {
   }
 
   /** Returns the version histories by file set name. */
-  SortedMap<String, FileSetVersionHistory> all() {
+  SortedMap<String, FileSetVersionHistory> historiesByFileSet() {
     return sets;
   }
 

@@ -49,7 +49,7 @@ final class FileSetWarnings {
     // arrive before the log is replayed.
     boolean started = versions.current() != null;
     for (ClusterLink.Member member : sets.context().link().members()) {
-      FileSetMemberState state = sets.peers().stateOf(member, set);
+      FileSetMemberState state = sets.peerStates().stateOf(member, set);
       if (state != null) {
         started |= state.liveVersion() != 0;
         all.addAll(conflictCopyWarnings(set, member.name(), state.displaced()));
@@ -60,7 +60,7 @@ final class FileSetWarnings {
                   + " are not replicated: "
                   + state.withheld().replaceAll("\\p{Cc}", "?");
           all.add(
-              WarningField.MEMBER.addTo(
+              WarningField.MEMBER.addToWarningIfAbsent(
                   createWarning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
         }
       }
@@ -87,7 +87,7 @@ final class FileSetWarnings {
         .map(
             line ->
                 createWarning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
-        .map(warning -> WarningField.MEMBER.addTo(warning, member))
+        .map(warning -> WarningField.MEMBER.addToWarningIfAbsent(warning, member))
         .toList();
   }
 
@@ -97,7 +97,7 @@ final class FileSetWarnings {
 
   private void addLagWarning(ClusterLink.Member member, String text) {
     Warning warning = createWarning(WarningCatalogue.FILES_BEHIND, member.name() + text);
-    all.add(WarningField.MEMBER.addTo(warning, member.name()));
+    all.add(WarningField.MEMBER.addToWarningIfAbsent(warning, member.name()));
   }
 
   private Warning createWarning(WarningCatalogue entry, String text) {
@@ -105,7 +105,7 @@ final class FileSetWarnings {
   }
 
   private static Warning createWarning(WarningCatalogue entry, String set, String text) {
-    return entry.with(
+    return entry.createWarning(
         "file set " + set + ": " + text,
         WarningField.SUBJECT.withValue(WarningSubjects.ofFileSet(set)));
   }
@@ -119,9 +119,9 @@ final class FileSetWarnings {
     membersWithoutFilesSection()
         .forEach(member -> others.put(member, "has no files section in its configuration"));
     for (ClusterLink.Member member : members) {
-      FileSetMemberState state = sets.peers().stateOf(member, set.name());
+      FileSetMemberState state = sets.peerStates().stateOf(member, set.name());
       if (state == null) {
-        if (sets.peers().hasReported(member)) {
+        if (sets.peerStates().hasReported(member)) {
           others.put(member.name(), "does not have this file set in its configuration");
         }
         continue;
@@ -193,7 +193,7 @@ final class FileSetWarnings {
                   ? " and " + (conflictCopyDirectories.size() - 1) + " other directories"
                   : ""));
     }
-    if (!worker.tree().isWatched() && !worker.isDirectoryMissing()) {
+    if (!worker.tree().receivesFileChangeEvents() && !worker.isDirectoryMissing()) {
       addWarning(
           WarningCatalogue.FILES_UNWATCHED,
           "the inotify watch limit is reached, so edits are detected late. Raise"
@@ -212,7 +212,8 @@ final class FileSetWarnings {
               ? WarningCatalogue.FILES_SHRUNK
               : WarningCatalogue.FILES_UNPUBLISHED,
           worker.scanError());
-    } else if (worker.localEditPublisher().refusalReason() == RefusedException.Reason.SHRUNK) {
+    } else if (worker.localEditPublisher().refusalReason()
+        == RefusedException.RefusalReason.SHRUNK) {
       addWarning(WarningCatalogue.FILES_SHRUNK, unpublished);
     } else if (!unpublished.isEmpty()) {
       addWarning(WarningCatalogue.FILES_UNPUBLISHED, unpublished);

@@ -144,7 +144,7 @@ final class FileSetWorker implements AutoCloseable {
     Runnable task =
         () -> {
           try {
-            int count = copies.dismiss();
+            int count = copies.dismissAllCopies();
             updateState();
             done.complete(count);
           } catch (IOException | RuntimeException e) {
@@ -281,7 +281,7 @@ final class FileSetWorker implements AutoCloseable {
         if (digest != null
             && compared
             && scannedVersion == tree.liveVersion()
-            && tree.isSettled()) {
+            && tree.isStableEnoughToPublish()) {
           edits.publishOrWarn(matchesLiveVersion, digest);
         }
         publishing.completeFinishedAndResumeDeferredRequests();
@@ -357,7 +357,7 @@ final class FileSetWorker implements AutoCloseable {
     } catch (IOException | RefusedException e) {
       directoryMissing =
           e instanceof RefusedException refusal
-              && refusal.reason() == RefusedException.Reason.SHRUNK;
+              && refusal.reason() == RefusedException.RefusalReason.SHRUNK;
       lastScanError =
           (e instanceof IOException || directoryMissing
                   ? "the files cannot be read: "

@@ -5,7 +5,7 @@ import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +20,8 @@ final class LocalEditPublisher {
    * The refusal reasons that may go away without any change to the files, so that publishing is
    * retried.
    */
-  private static final Set<Reason> TRANSIENT_REASONS =
-      Set.of(Reason.CONFLICT, Reason.BUSY, Reason.BOUND);
+  private static final Set<RefusalReason> TRANSIENT_REASONS =
+      Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY, RefusalReason.BOUND);
 
   private final LocalTree tree;
   private final FileSetContext context;
@@ -29,7 +29,7 @@ final class LocalEditPublisher {
   private boolean publishInProgress;
   private long retryAtNanos = System.nanoTime();
   private @Nullable Hash refusedDigest;
-  private volatile @Nullable Reason reason;
+  private volatile @Nullable RefusalReason reason;
   private volatile String problem = "";
 
   LocalEditPublisher(LocalTree tree, FileSetContext context, FileSetPublisher publishing) {
@@ -47,7 +47,7 @@ final class LocalEditPublisher {
   }
 
   /** Returns why this host refused to publish its edits, or null if it did not refuse. */
-  @Nullable Reason refusalReason() {
+  @Nullable RefusalReason refusalReason() {
     return reason;
   }
 
@@ -76,7 +76,7 @@ final class LocalEditPublisher {
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));
-      publishing.publishScanned(done);
+      publishing.publishEditsFromLastScan(done);
     }
   }
 
@@ -99,7 +99,7 @@ final class LocalEditPublisher {
     if (version != null || reason != null && !TRANSIENT_REASONS.contains(reason)) {
       refusedDigest = digest;
     }
-    if (reason == Reason.BOUND) {
+    if (reason == RefusalReason.BOUND) {
       retryAtNanos = System.nanoTime() + context.timings().refusedRetryDelay().toNanos();
     }
     String why = version == null ? FileSetContext.errorMessage(error) : version.why();

@@ -122,12 +122,12 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /** Returns this host's file sets by name. */
-  SortedMap<String, FileSetWorker> all() {
+  SortedMap<String, FileSetWorker> workersByName() {
     return Collections.unmodifiableSortedMap(sets);
   }
 
   /** Returns the file set with the given name, or null if this host does not hold it. */
-  @Nullable FileSetWorker find(String name) {
+  @Nullable FileSetWorker findWorker(String name) {
     return sets.get(name);
   }
 
@@ -135,7 +135,7 @@ final class LocalFileSets implements AutoCloseable {
     return requestHandler;
   }
 
-  FileSetPeerStates peers() {
+  FileSetPeerStates peerStates() {
     return peers;
   }
 

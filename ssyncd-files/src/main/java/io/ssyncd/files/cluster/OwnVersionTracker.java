@@ -65,7 +65,7 @@ final class OwnVersionTracker {
    * Returns the version that this member published while version {@code base} was installed,
    * provided that it went live and was not rolled back. Returns null otherwise.
    */
-  @Nullable FileSetVersion ownVersionBasedOn(FileSetVersionHistory versions, long base) {
+  @Nullable FileSetVersion findVersionPublishedOnTopOf(FileSetVersionHistory versions, long base) {
     for (Proposal each : stateFile.proposals()) {
       FileSetVersion version = findVersionCreatedByProposal(versions, each);
       if (each.installedVersion() == base
@@ -81,7 +81,7 @@ final class OwnVersionTracker {
    * Returns whether a version that this member proposed on top of {@code base} may have been pruned
    * from the cluster's history.
    */
-  boolean mayHavePrunedOwnVersion(FileSetVersionHistory versions, long base) {
+  boolean isOwnVersionPossiblyPruned(FileSetVersionHistory versions, long base) {
     return base != 0
         && versions.find(base) == null
         && stateFile.proposals().stream()
@@ -95,18 +95,18 @@ final class OwnVersionTracker {
    * Reports this member's versions that were rolled back, and stops tracking the proposals that are
    * finished.
    */
-  void processFinishedProposals() throws IOException {
+  void handleRolloutOutcomes() throws IOException {
     FileSetVersionHistory versions = context.table().historyOf(name);
     List<Proposal> pending = new ArrayList<>();
     for (Proposal each : stateFile.proposals()) {
-      if (!processProposalIfFinished(versions, each)) {
+      if (!handleRolloutOutcomeIfKnown(versions, each)) {
         pending.add(each);
       }
     }
     stateFile.saveProposals(pending);
   }
 
-  private boolean processProposalIfFinished(FileSetVersionHistory versions, Proposal proposal)
+  private boolean handleRolloutOutcomeIfKnown(FileSetVersionHistory versions, Proposal proposal)
       throws IOException {
     long live = tree.liveVersion();
     if (live == 0 || versions.firstAfter(proposal.after()) == null) {
@@ -117,7 +117,7 @@ final class OwnVersionTracker {
       return live != proposal.installedVersion() || versions.find(live) != null;
     }
     if (version.state() == State.BACK && live != version.number()) {
-      FileSetVersion repair = ownVersionBasedOn(versions, version.number());
+      FileSetVersion repair = findVersionPublishedOnTopOf(versions, version.number());
       if (repair
           // This member could not roll back the failed version, and published a later version on
           // top of it instead. No local edit was undone, so there is no conflict to report.
@@ -128,7 +128,8 @@ final class OwnVersionTracker {
       if (before == null && version.base() != 0) {
         before = versions.current();
       }
-      tree.preserveRolledBack(version.number(), fetchManifest(version), fetchManifest(before));
+      tree.saveRolledBackChangesAsConflictCopies(
+          version.number(), fetchManifest(version), fetchManifest(before));
       return true;
     }
     return version.state() == State.DROPPED

@@ -49,7 +49,7 @@ final class RecentVersionProposals {
    * Marks all earlier proposals to publish the live directory as withdrawn, because their edits
    * have been undone locally.
    */
-  void withdrawLiveProposals() {
+  void withdrawProposalsFromLiveDirectory() {
     sourceByProposal.entrySet().stream()
         .filter(each -> each.getValue() == ProposalSource.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));

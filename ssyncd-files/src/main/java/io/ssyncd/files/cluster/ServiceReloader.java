@@ -102,24 +102,24 @@ final class ServiceReloader {
       // for only a quarter of the reload timeout, after which the leader would roll the version
       // back.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
-      if ((e.isBusy() || !tree.isSettled())
+      if ((e.isFileStillBeingWritten() || !tree.isStableEnoughToPublish())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
       }
-      reloadWithoutEdits(current, Cause.CHECK_FAILED, e);
+      moveEditsToConflictCopiesAndReload(current, Cause.CHECK_FAILED, e);
     } catch (RefusedException e) {
       if (retry
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
-          || contents.load(current.manifest()).digest().equals(digestOrNull())) {
+          || contents.load(current.manifest()).digest().equals(liveDirectoryDigestOrNull())) {
         throw e;
       }
-      reloadWithoutEdits(current, Cause.RELOAD_FAILED, e);
+      moveEditsToConflictCopiesAndReload(current, Cause.RELOAD_FAILED, e);
     }
     blockedVersion = 0;
   }
 
-  private @Nullable Hash digestOrNull() throws IOException {
+  private @Nullable Hash liveDirectoryDigestOrNull() throws IOException {
     try {
       return ManifestCodec.digestIgnoringTimes(tree.readCurrentManifest());
     } catch (RefusedException e) {
@@ -128,8 +128,8 @@ final class ServiceReloader {
     }
   }
 
-  private void reloadWithoutEdits(FileSetVersion current, Cause cause, Exception failure)
-      throws IOException, RefusedException {
+  private void moveEditsToConflictCopiesAndReload(
+      FileSetVersion current, Cause cause, Exception failure) throws IOException, RefusedException {
     log.warn(
         "File set {}: the service failed to reload version {} together with the local edits, so the"
             + " edits are moved to conflict copies: {}",

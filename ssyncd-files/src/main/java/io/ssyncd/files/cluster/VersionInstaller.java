@@ -92,7 +92,7 @@ final class VersionInstaller {
     } catch (IOException e) {
       // Stage the version again at the next attempt, because the failed switch may have damaged the
       // staged files.
-      preparation.reset();
+      preparation.forgetStagedVersion();
       if (++switchFailures >= MAX_SWITCH_FAILURES) {
         String why = "the new files cannot be moved into place: " + FileSetContext.errorMessage(e);
         reloadState.setProgress(FileSetStepProgress.ofRefusedStep(next.number(), why));
@@ -105,7 +105,7 @@ final class VersionInstaller {
   /** Switches to a prepared version. The cause is recorded with any conflict copies. */
   void switchTo(FileSetVersion next, Cause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
-    preparation.reset();
+    preparation.forgetStagedVersion();
     reloadState.reset();
   }
 

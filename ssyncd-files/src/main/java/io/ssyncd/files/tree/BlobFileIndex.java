@@ -191,7 +191,7 @@ final class BlobFileIndex {
    * <p>Files that were not indexed before this call are not returned until the next call. Their
    * blobs may be in use, but too new to appear in {@code referenced}.
    */
-  synchronized List<Path> retainOnlyAndListFilesToCompact(Collection<Hash> referenced)
+  synchronized List<Path> dropUnreferencedBlobsAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {
     deleteStaleTempFiles();
     loadIndexOnce();

@@ -124,10 +124,10 @@ final class ConflictCopies {
    */
   Set<String> pathsSavedAsConflictCopies(Map<String, TreeEntry> version) throws IOException {
     Set<String> paths = new HashSet<>();
-    for (DisplacedEdit each : records.all()) {
+    for (DisplacedEdit each : records.listRecords()) {
       TreeEntry entry = version.get(each.path());
       Path copy = root.resolve(each.copy());
-      if (entry != null && existsInCopiesDirectory(copy) && hasContent(copy, entry)) {
+      if (entry != null && existsInCopiesDirectory(copy) && hasSameContentAsEntry(copy, entry)) {
         paths.add(each.path());
       }
     }
@@ -181,12 +181,12 @@ final class ConflictCopies {
 
   /** Returns the undismissed copies, the oldest first. */
   List<DisplacedEdit> listUndismissed() throws IOException {
-    return records.all();
+    return records.listRecords();
   }
 
   /** Stops reporting all conflict copies. They stay on disk until {@link #prune} deletes them. */
-  void dismiss() throws IOException {
-    records.remove(records.all());
+  void dismissAllCopies() throws IOException {
+    records.remove(records.listRecords());
   }
 
   /**
@@ -197,12 +197,12 @@ final class ConflictCopies {
    *
    * @return false if some reports could not be cleared yet, so that the call must be repeated
    */
-  boolean deleteCopiesContainedIn(long version, Manifest proven) throws IOException {
+  boolean deleteCopiesWhoseContentIsInVersion(long version, Manifest proven) throws IOException {
     Map<String, TreeEntry> entries = proven.byPath();
     List<DisplacedEdit> redundant = new ArrayList<>();
     List<DisplacedEdit> redone = new ArrayList<>();
     boolean complete = true;
-    for (DisplacedEdit each : records.all()) {
+    for (DisplacedEdit each : records.listRecords()) {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.base()
@@ -222,7 +222,7 @@ final class ConflictCopies {
       }
       if (FileStat.of(copy).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(copy)) {
         complete = false;
-      } else if (hasContent(copy, entry)) {
+      } else if (hasSameContentAsEntry(copy, entry)) {
         redundant.add(each);
       }
     }
@@ -243,7 +243,7 @@ final class ConflictCopies {
         && Files.exists(copy, LinkOption.NOFOLLOW_LINKS);
   }
 
-  static boolean hasContent(Path copy, TreeEntry entry) throws IOException {
+  static boolean hasSameContentAsEntry(Path copy, TreeEntry entry) throws IOException {
     FileStat stat = FileStat.of(copy);
     return switch (entry.type()) {
       case FILE ->
@@ -273,7 +273,7 @@ final class ConflictCopies {
    * deleted automatically.
    */
   void checkCapacity() throws IOException, RefusedException {
-    List<DisplacedEdit> copies = records.all();
+    List<DisplacedEdit> copies = records.listRecords();
     long bytes =
         copies.stream()
             .filter(DisplacedEdit::hasCopy)
@@ -281,7 +281,7 @@ final class ConflictCopies {
             .sum();
     if (copies.size() >= MAX_COPIES || bytes >= MAX_BYTES) {
       throw new RefusedException(
-          RefusedException.Reason.BOUND,
+          RefusedException.RefusalReason.BOUND,
           "this member has reached its limit for conflict copies ("
               + copies.size()
               + " copies, "
@@ -319,7 +319,7 @@ final class ConflictCopies {
    */
   void prune(int maxDirectories) throws IOException {
     Set<Long> reported = new HashSet<>();
-    records.all().forEach(each -> reported.add(each.version()));
+    records.listRecords().forEach(each -> reported.add(each.version()));
     List<Path> found =
         listVersionDirectories().stream()
             .filter(each -> !reported.contains(parseVersion(each)))

@@ -42,7 +42,7 @@ final class ConflictCopyIndex {
   }
 
   /** Returns the records, the oldest first. */
-  List<DisplacedEdit> all() throws IOException {
+  List<DisplacedEdit> listRecords() throws IOException {
     reloadIfFileChanged();
     return List.copyOf(byCopy.values());
   }
@@ -94,7 +94,7 @@ final class ConflictCopyIndex {
     }
     Path next = file.resolveSibling("displaced.new");
     writeObserver.beforeWrite("write displaced");
-    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.Sync.CONTENT);
+    AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.FsyncMode.CONTENT);
     // Syncing the whole file system also makes the hard links of the conflict copies durable.
     NativeFiles.syncFileSystem(file);
     loadedStat = FileStat.of(file);

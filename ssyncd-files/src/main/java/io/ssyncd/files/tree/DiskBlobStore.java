@@ -109,14 +109,14 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public Batch newBatch() {
-    return new PackingBatch();
+    return new SmallBlobPackingBatch();
   }
 
   /**
    * Collects small blobs into pack files. If a pack cannot be written, its blobs stay pending, so
    * that {@link #close} fails as well.
    */
-  private final class PackingBatch implements Batch {
+  private final class SmallBlobPackingBatch implements Batch {
     private BlobPack pack = new BlobPack();
 
     @Override
@@ -204,7 +204,7 @@ public final class DiskBlobStore implements BlobStore {
     long bytes = next.entries().stream().mapToLong(TreeEntry::size).sum();
     Object disk = Files.getAttribute(tree, "unix:dev");
     if (disk.equals(Files.getAttribute(ensureDirectory(), "unix:dev")) && !hasFreeSpace(bytes)) {
-      throw new RefusedException(RefusedException.Reason.BOUND, diskFullMessage());
+      throw new RefusedException(RefusedException.RefusalReason.BOUND, diskFullMessage());
     }
   }
 
@@ -227,7 +227,7 @@ public final class DiskBlobStore implements BlobStore {
   @Override
   public void retainOnly(Collection<Hash> referenced) throws IOException {
     IOException failure = null;
-    for (Path each : files.retainOnlyAndListFilesToCompact(referenced)) {
+    for (Path each : files.dropUnreferencedBlobsAndListFilesToCompact(referenced)) {
       try {
         files.compact(each);
       } catch (IOException e) {

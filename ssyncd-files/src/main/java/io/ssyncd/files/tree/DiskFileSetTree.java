@@ -110,7 +110,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean isSettled() {
+  public boolean isStableEnoughToPublish() {
     return watch.isReadyToPublish();
   }
 
@@ -125,7 +125,7 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public boolean isWatched() {
+  public boolean receivesFileChangeEvents() {
     return watch.isFullyWatched();
   }
 
@@ -211,7 +211,8 @@ public final class DiskFileSetTree implements LocalTree {
       PublishableTree read, Manifest before, boolean force) throws IOException, RefusedException {
     conflictCopies.checkCapacity();
     if (!force) {
-      FileContentCollector.rejectMassDeletion(excludes.selectedEntries(before), read.manifest());
+      FileContentCollector.rejectMassDeletion(
+          excludes.filterByOnlySetting(before), read.manifest());
     }
     PublishableTree stored = treeBuilder.storeContents(read);
     runCheckCommand(stored.manifest());
@@ -227,7 +228,7 @@ public final class DiskFileSetTree implements LocalTree {
             .scan(ScanDepth.ALL_FILES, Set.of())
             .manifest();
     if (!force) {
-      FileContentCollector.rejectMassDeletion(excludes.selectedEntries(before), next);
+      FileContentCollector.rejectMassDeletion(excludes.filterByOnlySetting(before), next);
     }
     List<String> changed = new FileContentCollector(blobs).storeContents(from, next);
     if (!changed.isEmpty()) {
@@ -268,14 +269,14 @@ public final class DiskFileSetTree implements LocalTree {
       return;
     }
     TreeRules.validateEntries(next.entries());
-    Manifest selected = excludes.selectedEntries(next);
+    Manifest selected = excludes.filterByOnlySetting(next);
     TreeRules.checkLinks(selected.entries(), set.path().toString());
     FileSetScanner.checkNames(selected);
     FileSetScanResult live = lastScanIfCurrent();
     if (live == null) {
       live = scanner.scan(ScanDepth.CHANGED_FILES, markers.liveMarker().abandoned());
     }
-    live.checkReplaceable();
+    live.checkVersionCanBeInstalled();
     installer.recordLocalEdits(live);
     if (version > liveVersion()
         && differsFromInstalledVersion(Manifest.of(live.entries.values()))) {
@@ -321,9 +322,9 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   @Override
-  public void preserveRolledBack(long version, Manifest rolledBack, Manifest before)
-      throws IOException {
-    installer.preserveRolledBack(version, rolledBack, before);
+  public void saveRolledBackChangesAsConflictCopies(
+      long version, Manifest rolledBack, Manifest before) throws IOException {
+    installer.saveRolledBackChangesAsConflictCopies(version, rolledBack, before);
   }
 
   @Override
@@ -352,7 +353,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public void reloadService() throws IOException, RefusedException {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
-      checkEdits();
+      runCheckCommandOnLocalEdits();
     }
     commandRunner.runReload();
   }
@@ -361,7 +362,7 @@ public final class DiskFileSetTree implements LocalTree {
    * Runs the check command on the installed version together with the local edits, because the
    * service will read both. Even without a check command, throws if a file is partly written.
    */
-  private void checkEdits() throws IOException, RefusedException {
+  private void runCheckCommandOnLocalEdits() throws IOException, RefusedException {
     try {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
@@ -381,15 +382,15 @@ public final class DiskFileSetTree implements LocalTree {
           return;
         }
         runCheckCommand(
-            treeBuilder.storeContentsIncludingWithheld(snapshot, now, markers.liveMarker()));
+            treeBuilder.storeAllFilesIncludingUnpublishable(snapshot, now, markers.liveMarker()));
         passed = now;
       }
     } catch (RefusedException e) {
-      if (e.reason() == RefusedException.Reason.SHRUNK) {
+      if (e.reason() == RefusedException.RefusalReason.SHRUNK) {
         // The file set's directory is missing, so the failure is not caused by local edits.
         throw e;
       }
-      if (commandRunner.hasCheckCommand() || e.reason() == RefusedException.Reason.BUSY) {
+      if (commandRunner.hasCheckCommand() || e.reason() == RefusedException.RefusalReason.BUSY) {
         throw new EditsRefusedException(e);
       }
       log.debug(
@@ -403,7 +404,7 @@ public final class DiskFileSetTree implements LocalTree {
     return !ManifestCodec.digestIgnoringTimes(now)
         .equals(
             ManifestCodec.digestIgnoringTimes(
-                excludes.selectedEntries(markers.liveMarker().manifest())));
+                excludes.filterByOnlySetting(markers.liveMarker().manifest())));
   }
 
   @Override
@@ -433,13 +434,14 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
-    return !markers.isSwitchInProgress() && conflictCopies.deleteCopiesContainedIn(version, proven);
+    return !markers.isSwitchInProgress()
+        && conflictCopies.deleteCopiesWhoseContentIsInVersion(version, proven);
   }
 
   @Override
   public void dismissConflictCopies() throws IOException {
     installer.ensureMetadataDirectory();
-    conflictCopies.dismiss();
+    conflictCopies.dismissAllCopies();
   }
 
   @Override

@@ -123,7 +123,7 @@ final class EditDebouncer {
   }
 
   /** Returns whether the last scan must be published although files are still changing. */
-  boolean isScanForced() {
+  boolean isScanForcedByMaxDelay() {
     return forced;
   }
 
@@ -139,7 +139,7 @@ final class EditDebouncer {
    * Returns whether a changing path has delayed other edits for long enough, so that they may be
    * published without it.
    */
-  boolean mayPublishWithout(String path) {
+  boolean mayPublishingSkipChangingPath(String path) {
     return continuouslyChanging || isUnstable(path);
   }
 
@@ -149,13 +149,13 @@ final class EditDebouncer {
    * regardless of the {@code settle} setting. A longer wait could make the leader time out the
    * reload and roll the version back.
    */
-  boolean mayReloadOrWriteWithout(String path) {
-    return mayPublishWithout(path)
+  boolean mayReloadOrManualPublishSkipChangingPath(String path) {
+    return mayPublishingSkipChangingPath(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
 
   /** Returns the paths that a scan leaves unpublished because they have just changed. */
-  Set<String> changingPaths(FileSetScanResult found, Manifest base) {
+  Set<String> findPathsStillChanging(FileSetScanResult found, Manifest base) {
     Set<String> changing = recentlyDeletedPaths(found, base);
     if (continuouslyChanging || !unstablePaths.isEmpty()) {
       Set<String> published = base.byPath().keySet();
@@ -167,7 +167,7 @@ final class EditDebouncer {
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
                 : lastChangeNanos.containsKey(path) || found.changedWithin(path, settle);
-        if (changed && mayPublishWithout(path)) {
+        if (changed && mayPublishingSkipChangingPath(path)) {
           changing.add(path);
         }
       }
@@ -185,7 +185,7 @@ final class EditDebouncer {
       for (TreeEntry entry : base.entries()) {
         String path = entry.path();
         if (!found.entries.containsKey(path)
-            && mayPublishWithout(path)
+            && mayPublishingSkipChangingPath(path)
             && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
           deleted.add(path);
         }

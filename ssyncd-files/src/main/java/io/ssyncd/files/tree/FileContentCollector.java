@@ -4,7 +4,7 @@ import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import java.io.IOException;
@@ -36,7 +36,7 @@ final class FileContentCollector {
     long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
     if (2 * missingCount > oldPaths.size() && newPaths.size() < oldPaths.size()) {
       throw new RefusedException(
-          Reason.SHRUNK,
+          RefusalReason.SHRUNK,
           missingCount
               + " of "
               + oldPaths.size()
@@ -77,7 +77,7 @@ final class FileContentCollector {
   }
 
   static RefusedException changedWhileReadingException(String path) {
-    return new RefusedException(Reason.BUSY, path + " changed while ssyncd was reading it");
+    return new RefusedException(RefusalReason.BUSY, path + " changed while ssyncd was reading it");
   }
 
   /**

@@ -2,7 +2,7 @@ package io.ssyncd.files.tree;
 
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.log.OwnFiles;
@@ -65,7 +65,7 @@ final class FileOwnerResolver {
   private static void requireSameName(String name, UserPrincipal resolved) throws RefusedException {
     if (!name.equals(resolved.getName())) {
       throw new RefusedException(
-          Reason.OWNER,
+          RefusalReason.OWNER,
           "the numeric ID "
               + name
               + " belongs to "
@@ -82,7 +82,7 @@ final class FileOwnerResolver {
         unused = lookUpGroup(entry.group());
       } catch (UserPrincipalNotFoundException e) {
         throw new RefusedException(
-            Reason.OWNER,
+            RefusalReason.OWNER,
             "the user or group "
                 + e.getName()
                 + ", which owns "
@@ -116,7 +116,7 @@ final class FileOwnerResolver {
   void setOwnerAndMode(PosixFileAttributeView view, TreeEntry entry) throws IOException {
     setOwner(view, entry);
     if (entry.type() != Type.LINK) {
-      view.setPermissions(permissions(entry.mode()));
+      view.setPermissions(toPosixPermissions(entry.mode()));
     }
   }
 
@@ -125,7 +125,7 @@ final class FileOwnerResolver {
     view.setGroup(lookUpGroup(entry.group()));
   }
 
-  static Set<PosixFilePermission> permissions(int mode) {
+  static Set<PosixFilePermission> toPosixPermissions(int mode) {
     Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
     int bit = 0400;
     for (PosixFilePermission each :

@@ -2,7 +2,7 @@ package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.source.program.ProgramFile;
 import io.ssyncd.source.program.ProgramRun;
 import java.nio.file.Path;
@@ -72,11 +72,11 @@ final class FileSetCommandRunner {
                 staged.toString(),
                 set.path().toString()));
     command.addAll(set.check());
-    run(Reason.CHECK, set.check(), command, CHECK_TIMEOUT);
+    runCommandIfConfigured(RefusalReason.CHECK, set.check(), command, CHECK_TIMEOUT);
   }
 
   void runReload() throws RefusedException {
-    run(Reason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
+    runCommandIfConfigured(RefusalReason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
   }
 
   /**
@@ -85,7 +85,8 @@ final class FileSetCommandRunner {
    * @param configured the command as it appears in the configuration
    * @param command the command line to execute, which may wrap the configured command
    */
-  private void run(Reason reason, List<String> configured, List<String> command, Duration timeout)
+  private void runCommandIfConfigured(
+      RefusalReason reason, List<String> configured, List<String> command, Duration timeout)
       throws RefusedException {
     if (configured.isEmpty()) {
       return;

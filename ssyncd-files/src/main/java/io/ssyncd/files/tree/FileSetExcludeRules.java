@@ -86,7 +86,7 @@ final class FileSetExcludeRules {
   }
 
   /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
-  boolean isExcludedOnlyAsVimTestFile(String path) {
+  boolean isExcludedSolelyForVimTempFileName(String path) {
     return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
         && !isExcludedByConfig(path, VIM_PROBE_NAME);
   }
@@ -110,7 +110,7 @@ final class FileSetExcludeRules {
    * Returns a version's manifest without the paths that this member's {@code only} patterns do not
    * match. A version has such paths if it was published without that setting.
    */
-  Manifest selectedEntries(Manifest version) {
+  Manifest filterByOnlySetting(Manifest version) {
     return only.isEmpty()
         ? version
         : new Manifest(

@@ -42,7 +42,7 @@ final class FileSetMountTable {
    *
    * @param directory a path without symbolic links
    */
-  static List<String> mountRootsAbove(Path directory) throws IOException {
+  static List<String> sourceDirectoriesOfEnclosingMounts(Path directory) throws IOException {
     return readMountInfo()
         .filter(mount -> (directory + "/").startsWith(unescape(mount[MOUNT_POINT]) + "/"))
         .map(mount -> mount[SOURCE])

@@ -83,7 +83,7 @@ final class FileSetScanResult {
     try {
       TreeRules.checkTotals(entry.path(), files, directories, bytes);
     } catch (RefusedException e) {
-      markUnreplaceable(e);
+      markUnpublishableAndBlockInstall(e);
     }
   }
 
@@ -133,7 +133,7 @@ final class FileSetScanResult {
    * Records an error that prevents both publishing the scanned directory and installing a file set
    * version in it.
    */
-  void markUnreplaceable(RefusedException error) {
+  void markUnpublishableAndBlockInstall(RefusedException error) {
     markUnpublishable(error);
     if (replaceError == null) {
       replaceError = error;
@@ -145,7 +145,7 @@ final class FileSetScanResult {
    * that case.
    */
   boolean exceedsLimits() {
-    return replaceError != null && replaceError.reason() == RefusedException.Reason.BOUND;
+    return replaceError != null && replaceError.reason() == RefusedException.RefusalReason.BOUND;
   }
 
   /**
@@ -153,7 +153,7 @@ final class FileSetScanResult {
    *
    * @throws RefusedException if the scan found an obstacle, such as a mount point
    */
-  void checkReplaceable() throws RefusedException {
+  void checkVersionCanBeInstalled() throws RefusedException {
     if (replaceError != null) {
       throw replaceError;
     }

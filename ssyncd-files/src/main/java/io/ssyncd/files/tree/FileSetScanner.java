@@ -3,7 +3,7 @@ package io.ssyncd.files.tree;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
@@ -96,7 +96,7 @@ final class FileSetScanner {
       return found;
     } catch (NoSuchFileException | NotDirectoryException e) {
       throw new RefusedException(
-          Reason.SHRUNK,
+          RefusalReason.SHRUNK,
           root + " is missing or is not a directory. Mount its disk, or create the directory");
     } catch (DirectoryIteratorException e) {
       throw e.getCause();
@@ -107,8 +107,8 @@ final class FileSetScanner {
    * Returns a version's manifest without the paths that the file set's {@code only} patterns do not
    * match.
    */
-  Manifest selectedEntries(Manifest version) {
-    return excludes.selectedEntries(version);
+  Manifest filterByOnlySetting(Manifest version) {
+    return excludes.filterByOnlySetting(version);
   }
 
   private void scanEntries(
@@ -126,7 +126,7 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && found.ignored.add(path);
-        if (excludes.isExcludedOnlyAsVimTestFile(path) && hasContent(file)) {
+        if (excludes.isExcludedSolelyForVimTempFileName(path) && hasContent(file)) {
           // The file is named 4913, like vim's temporary test file, but it has content and so
           // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
           // that name.
@@ -239,14 +239,14 @@ final class FileSetScanner {
       FileSetScanResult found)
       throws IOException {
     if (found.mountPoints.contains(path)) {
-      found.markUnreplaceable(
+      found.markUnpublishableAndBlockInstall(
           unsafePathError(
               path,
               "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
                   + " configuration"));
       return;
     }
-    if (stat.needsStickyBit()) {
+    if (stat.isStickyAndWritableByNonOwners()) {
       found.markUnpublishableDueToStickyBit(
           unsafePathError(
               path,
@@ -303,7 +303,7 @@ final class FileSetScanner {
       found.withheld.put(path, Cause.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
       found.withheld.put(path, Cause.OPEN);
-    } else if (stat.isOlderThanClockTick(nowMs)) {
+    } else if (stat.isCtimeOlderThanTimestampGranularity(nowMs)) {
       cache.put(path, new CachedEntry(stat, entry));
     }
     found.add(entry, stat);
@@ -359,6 +359,6 @@ final class FileSetScanner {
   }
 
   private static RefusedException unsafePathError(String path, String text) {
-    return new RefusedException(Reason.UNSAFE, path + " " + text);
+    return new RefusedException(RefusalReason.UNSAFE, path + " " + text);
   }
 }

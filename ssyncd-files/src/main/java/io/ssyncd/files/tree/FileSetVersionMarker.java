@@ -72,7 +72,7 @@ record FileSetVersionMarker(long version, Set<String> abandoned, Manifest manife
         file,
         next,
         bytes.toByteArray(),
-        AtomicFile.Sync.CONTENT,
+        AtomicFile.FsyncMode.CONTENT,
         () -> writeObserver.beforeWrite("write " + file.getFileName()));
     NativeFiles.syncFileSystem(file);
   }

@@ -68,7 +68,10 @@ final class FileSetVersionMarkers {
     try {
       Map<String, Object> now = Files.readAttributes(root, "unix:dev,ino");
       if (!now.equals(lastDirectoryId)) {
-        cachedMountId = now.get("dev") + " " + FileSetMountTable.mountRootsAbove(root.toRealPath());
+        cachedMountId =
+            now.get("dev")
+                + " "
+                + FileSetMountTable.sourceDirectoriesOfEnclosingMounts(root.toRealPath());
         lastDirectoryId = now;
       }
       return cachedMountId;

@@ -132,7 +132,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isReadyToPublish() {
     processEvents();
-    return debouncer.isScanForced() || (!awaitsOpenFile && hasQuietPeriodElapsed());
+    return debouncer.isScanForcedByMaxDelay() || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
   private boolean hasQuietPeriodElapsed() {
@@ -144,9 +144,9 @@ final class FileSetWatcher implements Closeable {
    * no file has changed since that scan, or if files kept changing for so long that publishing no
    * longer waits for them.
    */
-  boolean isScanCurrent() {
+  boolean isLastScanStillPublishable() {
     processEvents();
-    return debouncer.isScanForced() || (!changed && fullyWatched);
+    return debouncer.isScanForcedByMaxDelay() || (!changed && fullyWatched);
   }
 
   EditDebouncer debouncer() {
@@ -179,7 +179,7 @@ final class FileSetWatcher implements Closeable {
             - (now - scannedNanos);
     long unconditionalNanos = Math.min(periodic, debouncer.nanosUntilScanDue(now));
     return changed
-        ? Math.min(unconditionalNanos, scanDelay.current().toNanos() - (now - changedNanos))
+        ? Math.min(unconditionalNanos, scanDelay.currentDelay().toNanos() - (now - changedNanos))
         : unconditionalNanos;
   }
 
@@ -231,7 +231,7 @@ final class FileSetWatcher implements Closeable {
     Object now = readDirectoryKey();
     boolean any = !Objects.equals(now, directoryKey);
     directoryKey = now;
-    for (WatchKey key = poll(); key != null; key = poll()) {
+    for (WatchKey key = pollSignalledWatchKey(); key != null; key = pollSignalledWatchKey()) {
       for (WatchEvent<?> event : key.pollEvents()) {
         if (event.kind() == OVERFLOW) {
           long unused = overflows.incrementAndGet();
@@ -248,7 +248,7 @@ final class FileSetWatcher implements Closeable {
     return any;
   }
 
-  private @Nullable WatchKey poll() {
+  private @Nullable WatchKey pollSignalledWatchKey() {
     WatchKey first = signalledKeys.poll();
     return first != null || service == null ? first : service.poll();
   }
@@ -338,7 +338,7 @@ final class FileSetWatcher implements Closeable {
     if (succeeded) {
       scanDelay.reset();
     } else {
-      backOff();
+      scheduleRescanWithBackoff();
     }
     if (!succeeded || (scanBeganQuiet && !changed)) {
       debouncer.stopDelayingPublication();
@@ -351,10 +351,10 @@ final class FileSetWatcher implements Closeable {
    */
   void onScanEndWithOpenFile() {
     awaitsOpenFile = true;
-    backOff();
+    scheduleRescanWithBackoff();
   }
 
-  private void backOff() {
+  private void scheduleRescanWithBackoff() {
     markChanged();
     scanDelay.increase();
   }

@@ -58,7 +58,7 @@ record FileStat(
   }
 
   /** Returns whether a directory has the sticky bit and is writable by its group or by others. */
-  boolean needsStickyBit() {
+  boolean isStickyAndWritableByNonOwners() {
     return (mode & 01000) != 0 && (mode & 0022) != 0;
   }
 
@@ -70,7 +70,7 @@ record FileStat(
    * Returns whether any later edit is certain to change the ctime. Two edits within one kernel
    * clock tick may get the same timestamp.
    */
-  boolean isOlderThanClockTick(long nowMs) {
+  boolean isCtimeOlderThanTimestampGranularity(long nowMs) {
     return TimeUnit.NANOSECONDS.toMillis(changedNanos) + TICK_MS < nowMs;
   }
 }

@@ -82,7 +82,7 @@ final class JournaledTreeSwitcher {
   /** Records the local edits that a scan found, unless a version switch is in progress. */
   void recordLocalEdits(FileSetScanResult found) throws IOException {
     if (!markers.isSwitchInProgress()) {
-      history.observe(markers.liveMarker().manifest().byPath(), found.entries);
+      history.recordDirectoryState(markers.liveMarker().manifest().byPath(), found.entries);
     }
   }
 
@@ -129,7 +129,7 @@ final class JournaledTreeSwitcher {
   private boolean isMissingMostFiles(FileSetVersionMarker installed, FileSetScanResult live) {
     try {
       FileContentCollector.rejectMassDeletion(
-          scanner.selectedEntries(installed.manifest()), Manifest.of(live.entries.values()));
+          scanner.filterByOnlySetting(installed.manifest()), Manifest.of(live.entries.values()));
       return false;
     } catch (RefusedException e) {
       return true;
@@ -168,15 +168,15 @@ final class JournaledTreeSwitcher {
       FileSetVersionMarker next, SwitchPlan plan, Manifest unfinished, FileSetScanResult live)
       throws IOException {
     FileSetVersionMarker installed = markers.liveMarker();
-    Manifest selected = scanner.selectedEntries(next.manifest());
+    Manifest selected = scanner.filterByOnlySetting(next.manifest());
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
         plan.cause().keepsNonConflictingEdits()
             ? ThreeWayMerge.mergeTrees(
                 installed.manifest().byPath(), live.entries, incoming, history)
             : selected;
-    LiveDirectoryUpdate.Manifests trees =
-        new LiveDirectoryUpdate.Manifests(installed, unfinished, selected, merged);
+    LiveDirectoryUpdate.ComparedManifests trees =
+        new LiveDirectoryUpdate.ComparedManifests(installed, unfinished, selected, merged);
     StagedTree staged = new StagedTree(metadataDirectory, next.version(), blobs, writeObserver);
     ReplacedFileGuard outgoing =
         new ReplacedFileGuard(
@@ -194,7 +194,7 @@ final class JournaledTreeSwitcher {
     NativeFiles.syncFileSystem(metadataDirectory);
     markers.finishSwitch(
         new FileSetVersionMarker(next.version(), update.abandonedDirectories(), next.manifest()));
-    history.observe(incoming, merged.byPath());
+    history.recordDirectoryState(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
     staged.delete();
     conflictCopies.prune(set.keep());
@@ -206,7 +206,7 @@ final class JournaledTreeSwitcher {
    * switch changes any file.
    */
   private void recordUndoneChanges(
-      SwitchPlan plan, LiveDirectoryUpdate.Manifests trees, FileSetScanResult live)
+      SwitchPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
     // Choose the version with which the directory is compared to find local edits. This is normally
@@ -250,11 +250,12 @@ final class JournaledTreeSwitcher {
    * read from the blob store. A change is skipped if the live directory still has it, or if it is
    * already saved.
    */
-  void preserveRolledBack(long version, Manifest rolledBack, Manifest before) throws IOException {
+  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest before)
+      throws IOException {
     FileSetVersionMarker installed = markers.liveMarker();
     Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
-    Map<String, TreeEntry> base = scanner.selectedEntries(before).byPath();
-    Map<String, TreeEntry> edited = scanner.selectedEntries(rolledBack).byPath();
+    Map<String, TreeEntry> base = scanner.filterByOnlySetting(before).byPath();
+    Map<String, TreeEntry> edited = scanner.filterByOnlySetting(rolledBack).byPath();
     ensureMetadataDirectory();
     conflictCopies.recordUndoneChanges(
         UndoneChanges.findUndone(base, edited, live),

@@ -60,7 +60,7 @@ final class LiveDirectoryUpdate {
    * @param incoming the version to install
    * @param merged the incoming version plus the local edits that are kept
    */
-  record Manifests(
+  record ComparedManifests(
       FileSetVersionMarker base, Manifest unfinished, Manifest incoming, Manifest merged) {}
 
   /**
@@ -75,7 +75,7 @@ final class LiveDirectoryUpdate {
       Path root,
       FileSetScanResult live,
       SwitchPlan plan,
-      Manifests trees,
+      ComparedManifests trees,
       StagedTree staged,
       ConflictCopies conflictCopies,
       ReplacedFileGuard replacedFileGuard,
@@ -108,10 +108,10 @@ final class LiveDirectoryUpdate {
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
     replacedFileGuard.cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
-    preserveKnownEdits(existingPaths);
+    saveScannedEditsAsConflictCopies(existingPaths);
     for (String path : List.copyOf(existingPaths)) {
-      if (hasTypeConflict(path)) {
-        remove(path, IfNotEmpty.PRESERVE);
+      if (hasFileVersusDirectoryConflict(path)) {
+        remove(path, NonEmptyDirectoryAction.PRESERVE);
         existingPaths.remove(path);
       }
     }
@@ -127,7 +127,7 @@ final class LiveDirectoryUpdate {
     }
     for (String path : existingPaths) {
       if (mustBeRemoved(path)) {
-        remove(path, IfNotEmpty.ABANDON);
+        remove(path, NonEmptyDirectoryAction.ABANDON);
       }
     }
     for (TreeEntry directory : directoriesGainingPermissions) {
@@ -145,7 +145,7 @@ final class LiveDirectoryUpdate {
   }
 
   /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
-  private void preserveKnownEdits(Set<String> existingPaths) throws IOException {
+  private void saveScannedEditsAsConflictCopies(Set<String> existingPaths) throws IOException {
     for (String path : existingPaths) {
       TreeEntry found = live.entries.get(path);
       boolean displaced =
@@ -170,7 +170,7 @@ final class LiveDirectoryUpdate {
 
   /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
-    return savedConflictCopy || replacedFileGuard.hasPreservedFile();
+    return savedConflictCopy || replacedFileGuard.hasSavedConflictCopy();
   }
 
   /**
@@ -178,7 +178,7 @@ final class LiveDirectoryUpdate {
    * If the target version lacks the path, the nearest parent path that the version contains is
    * checked instead.
    */
-  private boolean hasTypeConflict(String path) throws IOException {
+  private boolean hasFileVersusDirectoryConflict(String path) throws IOException {
     for (String at = path; !at.isEmpty(); at = TreeRules.parentPath(at)) {
       TreeEntry next = wanted.get(at);
       if (next != null) {
@@ -191,7 +191,7 @@ final class LiveDirectoryUpdate {
   }
 
   /** What to do with a directory that cannot be deleted because it still has contents. */
-  private enum IfNotEmpty {
+  private enum NonEmptyDirectoryAction {
     /** Moves the directory to a conflict copy, because the new version needs its path. */
     PRESERVE,
 
@@ -199,13 +199,13 @@ final class LiveDirectoryUpdate {
     ABANDON
   }
 
-  private void remove(String path, IfNotEmpty ifNotEmpty) throws IOException {
+  private void remove(String path, NonEmptyDirectoryAction ifNotEmpty) throws IOException {
     FileStat current = statOrNull(path);
     if (current == null) {
       return;
     }
     if (current.fileType() != FileStat.DIRECTORY) {
-      preserveIfEdited(path, current);
+      saveConflictCopyIfEdited(path, current);
       replacedFileGuard.recordOriginalPath(path);
       tree.remove(path, metadataTree);
       replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
@@ -215,7 +215,7 @@ final class LiveDirectoryUpdate {
       try {
         tree.deleteDirectory(path);
       } catch (DirectoryNotEmptyException e) {
-        if (ifNotEmpty == IfNotEmpty.PRESERVE) {
+        if (ifNotEmpty == NonEmptyDirectoryAction.PRESERVE) {
           moveToConflictCopy(path);
         } else {
           abandoned.add(path);
@@ -233,7 +233,7 @@ final class LiveDirectoryUpdate {
 
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
-      if (!subtreeMatchedTargetAtScan(
+      if (!wasSubtreeUpToDateWhenScanned(
           // Create the missing directory, unless the last scan found it up to date. In that case a
           // user deleted it after the scan, and the deletion is kept as a local edit.
           entry)) {
@@ -253,7 +253,7 @@ final class LiveDirectoryUpdate {
    * Returns whether, at the time of the scan, a directory and all entries that the target version
    * has below it already matched that version.
    */
-  private boolean subtreeMatchedTargetAtScan(TreeEntry directory) {
+  private boolean wasSubtreeUpToDateWhenScanned(TreeEntry directory) {
     String prefix = directory.path() + "/";
     return directory.equalsIgnoringTime(live.entries.get(directory.path()))
         && wanted.values().stream()
@@ -293,7 +293,7 @@ final class LiveDirectoryUpdate {
     }
     if (!ThreeWayMerge.hasSameContent(
         entry, sent)) { // The local content is kept; only the version's owner and mode are applied.
-      tree.setFileAccess(entry);
+      tree.setFileOwnerAndMode(entry);
       return;
     }
     FileStat current = statOrNull(path);
@@ -309,7 +309,7 @@ final class LiveDirectoryUpdate {
       current = statOrNull(path);
     }
     if (current != null) {
-      preserveIfEdited(path, current);
+      saveConflictCopyIfEdited(path, current);
     } else if (found != null
         && found.type()
             == entry
@@ -329,7 +329,7 @@ final class LiveDirectoryUpdate {
    * Saves a conflict copy if the file's content is in no known version, has changed since the scan,
    * or is open for writing.
    */
-  private void preserveIfEdited(String path, FileStat current) throws IOException {
+  private void saveConflictCopyIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
     boolean edited = found == null || !hasContentOfKnownVersion(found);
     if (edited

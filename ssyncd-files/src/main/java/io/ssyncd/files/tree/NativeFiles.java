@@ -178,7 +178,7 @@ final class NativeFiles {
       value = new byte[XATTR_SIZE_MAX];
       size = LIBC.lgetxattr(path, name, value, value.length);
     }
-    if (size < 0 && !isAttributeAbsent()) {
+    if (size < 0 && !errnoIndicatesMissingAttribute()) {
       throw exceptionFromErrno("read " + name + " of", file.toString());
     }
     return Arrays.copyOf(value, (int) Math.max(size, 0));
@@ -194,12 +194,12 @@ final class NativeFiles {
   static void removeAttribute(Path file, String name) throws IOException {
     if (getAttribute(file, name).length > 0
         && LIBC.lremovexattr(toCString(file.toString()), name) < 0
-        && !isAttributeAbsent()) {
+        && !errnoIndicatesMissingAttribute()) {
       throw exceptionFromErrno("remove " + name + " of", file.toString());
     }
   }
 
-  private static boolean isAttributeAbsent() {
+  private static boolean errnoIndicatesMissingAttribute() {
     return lastErrno() == ENODATA
         || lastErrno() == EOPNOTSUPP
         || lastErrno() == Errno.ENOENT.intValue();

@@ -41,7 +41,7 @@ final class PosixAcls {
    * groups are unchanged. The entries for the owning group and for others are reduced to the
    * permissions in {@code mode}.
    */
-  static void copyLimitedByMode(Path from, Path to, int mode) throws IOException {
+  static void copyAclRestrictedToMode(Path from, Path to, int mode) throws IOException {
     ByteBuffer acl =
         ByteBuffer.wrap(NativeFiles.getAttribute(from, ACCESS)).order(ByteOrder.LITTLE_ENDIAN);
     for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {

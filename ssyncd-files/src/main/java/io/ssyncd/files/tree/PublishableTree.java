@@ -57,12 +57,12 @@ final class PublishableTree {
   private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> before)
       throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
-    all.keySet().removeIf(this::isWithheld);
+    all.keySet().removeIf(this::isWithheldFromPublishing);
     // The scan skips file names that the JVM's locale cannot decode. Published files with such
     // names must then keep their published state, instead of counting as deleted.
     boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
     for (TreeEntry entry : before.values()) {
-      if (isWithheld(entry.path())
+      if (isWithheldFromPublishing(entry.path())
           || (hasUndecodableNames && !FileNameEncoding.canEncode(entry.path()))) {
         putWithParents(entry, before, all);
       }
@@ -113,7 +113,7 @@ final class PublishableTree {
     return new PublishableTree(scan, base, causes, changing);
   }
 
-  boolean isWithheld(String path) {
+  boolean isWithheldFromPublishing(String path) {
     return isAtOrBelow(causes.keySet(), path);
   }
 

@@ -32,7 +32,7 @@ final class PublishableTreeBuilder {
 
   /** Scans the live directory. */
   @FunctionalInterface
-  interface DirectoryScan {
+  interface ScanResultSupplier {
     FileSetScanResult read() throws IOException, RefusedException;
   }
 
@@ -50,7 +50,7 @@ final class PublishableTreeBuilder {
   }
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
-  PublishableTree scan(DirectoryScan directoryScan, InstalledVersionSupplier base)
+  PublishableTree scan(ScanResultSupplier directoryScan, InstalledVersionSupplier base)
       throws IOException, RefusedException {
     watch.onScanStart();
     scanned = null;
@@ -60,9 +60,10 @@ final class PublishableTreeBuilder {
       watch.watchDirectories(directoriesToWatch(found));
       watch.processEventsDuringScan();
       FileSetVersionMarker live = base.get();
-      Set<String> unstablePaths = new HashSet<>(debouncer.changingPaths(found, live.manifest()));
+      Set<String> unstablePaths =
+          new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = findOpenFilesThatDelayPublishing(found, debouncer::mayPublishWithout);
+      awaited = findOpenFilesThatDelayPublishing(found, debouncer::mayPublishingSkipChangingPath);
       List<WithheldPath> report = new ArrayList<>(snapshot.withheldPaths());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
@@ -108,7 +109,9 @@ final class PublishableTreeBuilder {
   /** Returns the result of the last scan if it is still valid for publishing; otherwise null. */
   @Nullable PublishableTree lastScanIfCurrent(long liveVersion) {
     PublishableTree last = scanned;
-    return last != null && last.baseVersion() == liveVersion && watch.isScanCurrent() ? last : null;
+    return last != null && last.baseVersion() == liveVersion && watch.isLastScanStillPublishable()
+        ? last
+        : null;
   }
 
   /**
@@ -123,7 +126,8 @@ final class PublishableTreeBuilder {
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
     List<WithheldPath> awaited =
-        findOpenFilesThatDelayPublishing(found, debouncer::mayReloadOrWriteWithout);
+        findOpenFilesThatDelayPublishing(
+            found, debouncer::mayReloadOrManualPublishSkipChangingPath);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -139,7 +143,8 @@ final class PublishableTreeBuilder {
   PublishableTree storeContents(PublishableTree snapshot) throws IOException, RefusedException {
     List<String> changed = collector.storeContents(root, snapshot.manifest());
     for (String path : changed) {
-      if (!debouncer.mayReloadOrWriteWithout(path) && !snapshot.isWithheld(path)) {
+      if (!debouncer.mayReloadOrManualPublishSkipChangingPath(path)
+          && !snapshot.isWithheldFromPublishing(path)) {
         throw FileContentCollector.changedWhileReadingException(path);
       }
     }
@@ -152,7 +157,7 @@ final class PublishableTreeBuilder {
    * @return a manifest of the files that the service would read at a reload. An unpublishable file
    *     that changed after the scan is listed with its last published state
    */
-  Manifest storeContentsIncludingWithheld(
+  Manifest storeAllFilesIncludingUnpublishable(
       PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
       throws IOException, RefusedException {
     PublishableTree unused = storeContents(snapshot);
@@ -183,7 +188,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::mayReloadOrWriteWithout);
+    return !edited.stream().allMatch(debouncer::mayReloadOrManualPublishSkipChangingPath);
   }
 
   /**

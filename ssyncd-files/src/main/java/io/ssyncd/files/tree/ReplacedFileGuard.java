@@ -42,7 +42,7 @@ final class ReplacedFileGuard {
   }
 
   /** Returns whether any replaced file had to be saved as a conflict copy. */
-  boolean hasPreservedFile() {
+  boolean hasSavedConflictCopy() {
     return preserved;
   }
 
@@ -78,7 +78,7 @@ final class ReplacedFileGuard {
               || current.gid() != scanned.gid())) {
         reportLostPermissionChange(path);
       }
-      deleteAfterSavingIfWritten(
+      saveConflictCopyIfModifiedThenDelete(
           path,
           open
               || lastChecked == null
@@ -105,7 +105,7 @@ final class ReplacedFileGuard {
       boolean sameAccess = false;
       for (Map<String, TreeEntry> entries : versions) {
         TreeEntry entry = entries.get(path);
-        if (entry != null && ConflictCopies.hasContent(file, entry)) {
+        if (entry != null && ConflictCopies.hasSameContentAsEntry(file, entry)) {
           sameContent = true;
           sameAccess |=
               UndoneChanges.describeOwnerAndMode(entry)
@@ -115,7 +115,7 @@ final class ReplacedFileGuard {
       if (sameContent && !sameAccess) {
         reportLostPermissionChange(path);
       }
-      deleteAfterSavingIfWritten(path, open || !sameContent);
+      saveConflictCopyIfModifiedThenDelete(path, open || !sameContent);
     }
     Files.deleteIfExists(originalPathLink);
   }
@@ -133,7 +133,8 @@ final class ReplacedFileGuard {
     conflictCopies.sync();
   }
 
-  private void deleteAfterSavingIfWritten(String path, boolean written) throws IOException {
+  private void saveConflictCopyIfModifiedThenDelete(String path, boolean written)
+      throws IOException {
     if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
       conflictCopies.preserveByMove(file, path, Cause.BEING_WRITTEN, base, version);
       preserved = true;

@@ -34,14 +34,14 @@ final class SecureDirectoryTree implements Closeable {
   private final Path root;
   private final DiskWriteObserver writeObserver;
   private final FileOwnerResolver owners = new FileOwnerResolver();
-  private final Deque<Level> levels = new ArrayDeque<>();
+  private final Deque<OpenDirectory> levels = new ArrayDeque<>();
 
-  private record Level(String path, SecureDirectoryStream<Path> stream) {}
+  private record OpenDirectory(String path, SecureDirectoryStream<Path> stream) {}
 
   SecureDirectoryTree(Path root, DiskWriteObserver writeObserver) throws IOException {
     this.root = root;
     this.writeObserver = writeObserver;
-    levels.push(new Level("", open(root)));
+    levels.push(new OpenDirectory("", open(root)));
   }
 
   /**
@@ -71,7 +71,7 @@ final class SecureDirectoryTree implements Closeable {
       int end = directory.indexOf('/', here.isEmpty() ? 0 : here.length() + 1);
       String next = end < 0 ? directory : directory.substring(0, end);
       levels.push(
-          new Level(
+          new OpenDirectory(
               next,
               levels.element().stream()
                   .newDirectoryStream(fileName(next), LinkOption.NOFOLLOW_LINKS)));
@@ -131,7 +131,7 @@ final class SecureDirectoryTree implements Closeable {
         && PosixAcls.hasAccessAcl(live)
         && Files.isRegularFile(staged, LinkOption.NOFOLLOW_LINKS)
         && !PosixAcls.hasAccessAcl(staged)) {
-      PosixAcls.copyLimitedByMode(live, staged, FileStat.of(staged).permissions());
+      PosixAcls.copyAclRestrictedToMode(live, staged, FileStat.of(staged).permissions());
     }
   }
 
@@ -171,7 +171,7 @@ final class SecureDirectoryTree implements Closeable {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
       if (PosixAcls.hasAccessAcl(open.path())) {
-        PosixAcls.copyLimitedByMode(open.path(), open.path(), directory.mode());
+        PosixAcls.copyAclRestrictedToMode(open.path(), open.path(), directory.mode());
         return true;
       }
       int oldMode = FileStat.of(open.path()).permissions();
@@ -187,7 +187,7 @@ final class SecureDirectoryTree implements Closeable {
    * Sets the owner, group and mode of a file or symbolic link without changing its content. See
    * {@link #setOwnerAndMode}.
    */
-  void setFileAccess(TreeEntry entry) throws IOException {
+  void setFileOwnerAndMode(TreeEntry entry) throws IOException {
     writeObserver.beforeWrite("chmod " + entry.path());
     Path file = root.resolve(entry.path());
     PosixFileAttributeView view = attributeView(entry.path());
@@ -195,14 +195,14 @@ final class SecureDirectoryTree implements Closeable {
       try (NativeFiles.Directory parent =
           NativeFiles.openDirectory(root, TreeRules.parentPath(entry.path()))) {
         Path pinned = parent.path().resolve(fileName(entry.path()));
-        PosixAcls.copyLimitedByMode(pinned, pinned, entry.mode());
+        PosixAcls.copyAclRestrictedToMode(pinned, pinned, entry.mode());
       }
       owners.setOwner(view, entry);
       return;
     }
     if (entry.type() == Type.FILE) {
       view.setPermissions(
-          FileOwnerResolver.permissions(entry.mode() & FileStat.of(file).permissions()));
+          FileOwnerResolver.toPosixPermissions(entry.mode() & FileStat.of(file).permissions()));
     }
     owners.setOwnerAndMode(view, entry);
   }

@@ -76,7 +76,7 @@ final class StagedTree {
       FileSetCommandRunner commandRunner,
       IntConsumer onProgress)
       throws IOException, RefusedException {
-    createEmptyTempRoot(live);
+    createEmptyStagingDirectory(live);
     boolean stageAllFiles = commandRunner.hasCheckCommand();
     // Collects the paths of the files that are unchanged from the live directory. Only the check
     // command needs their staged copies, so they are deleted after it has run.
@@ -94,7 +94,7 @@ final class StagedTree {
     }
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
-      linkIgnoredFiles(live.ignored);
+      symlinkExcludedFilesForCheckCommand(live.ignored);
       commandRunner.runCheck(root);
       for (TreeEntry entry : next.entries()) {
         if (entry.type() != Type.DIRECTORY
@@ -127,7 +127,7 @@ final class StagedTree {
    * Deletes all staged versions, and creates an empty staging directory with the owner and mode of
    * the live directory.
    */
-  private void createEmptyTempRoot(FileSetScanResult live) throws IOException {
+  private void createEmptyStagingDirectory(FileSetScanResult live) throws IOException {
     writeObserver.beforeWrite("stage " + root.getFileName());
     try (DirectoryStream<Path> all = Files.newDirectoryStream(metadataDirectory, "[0-9]*")) {
       for (Path each : all) {
@@ -153,14 +153,16 @@ final class StagedTree {
   List<TreeEntry> listSubtree(TreeEntry directory, Map<String, TreeEntry> version) {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
-      if (all.get(at).type() == Type.DIRECTORY && !addChildren(all.get(at).path(), version, all)) {
+      if (all.get(at).type() == Type.DIRECTORY
+          && !collectStagedChildEntries(all.get(at).path(), version, all)) {
         return List.of();
       }
     }
     return all;
   }
 
-  private boolean addChildren(String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
+  private boolean collectStagedChildEntries(
+      String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
     Path directory = root.resolve(path);
     String[] names =
         Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? directory.toFile().list() : null;
@@ -244,7 +246,7 @@ final class StagedTree {
    * each in the staging directory. The links point into the {@code .ssyncd} subdirectory, on which
    * the live directory is mounted during the check.
    */
-  private void linkIgnoredFiles(Set<String> ignored) throws IOException {
+  private void symlinkExcludedFilesForCheckCommand(Set<String> ignored) throws IOException {
     if (ignored.isEmpty()) {
       return;
     }

@@ -49,7 +49,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void decodesRelease1ResponseThatHasNoConflictCopyReports() throws Exception {
+  void decodesResponseFromSsyncd1WithoutConflictCopyReports() throws Exception {
     SortedMap<String, FileSetMemberState> none = states(1, ConflictCopyReport.NONE);
     byte[] empty = FileSetMemberState.encode(none);
     byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
@@ -69,7 +69,7 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void describesUndoneChangeWithoutMentioningACopy() {
+  void reportOfLostChmodOrDeletionMentionsNoConflictCopy() {
     DisplacedEdit.Cause cause = DisplacedEdit.Cause.ROLLED_BACK;
     List<DisplacedEdit> undone =
         List.of(

@@ -39,19 +39,24 @@ class DuplicateEditsTest {
   }
 
   @Test
-  void detectsFileRewrittenAfterVersionWasAppliedByModificationTime() {
+  void modificationTimeRevealsFileRewrittenWithSameContent() {
     Manifest outgoing = file("new", 2);
 
     assertThat(
-            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), file("old", 1)))
+            DuplicateEdits.wouldReplaceFileRewrittenWithSameContent(
+                outgoing, file("new", 3), file("old", 1)))
         .isTrue();
     assertThat(
-            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), Manifest.EMPTY))
+            DuplicateEdits.wouldReplaceFileRewrittenWithSameContent(
+                outgoing, file("new", 3), Manifest.EMPTY))
         .isTrue();
-    assertThat(DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, outgoing, file("old", 1)))
+    assertThat(
+            DuplicateEdits.wouldReplaceFileRewrittenWithSameContent(
+                outgoing, outgoing, file("old", 1)))
         .isFalse();
     assertThat(
-            DuplicateEdits.hasDuplicateEditAfterInstall(outgoing, file("new", 3), file("new", 1)))
+            DuplicateEdits.wouldReplaceFileRewrittenWithSameContent(
+                outgoing, file("new", 3), file("new", 1)))
         .isFalse();
   }
 

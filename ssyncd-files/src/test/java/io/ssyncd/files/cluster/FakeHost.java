@@ -9,7 +9,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalTree;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
@@ -258,7 +258,7 @@ final class FakeHost {
         byte[] bytes = blobs.get(Objects.requireNonNull(entry.hash()));
         String text = new String(bytes, StandardCharsets.UTF_8);
         if (text.equals("refuse " + name) || text.equals(rejectedContent)) {
-          throw new RefusedException(Reason.CHECK, entry.path() + " is bad");
+          throw new RefusedException(RefusalReason.CHECK, entry.path() + " is bad");
         }
       }
     }
@@ -276,7 +276,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean isSettled() {
+    public boolean isStableEnoughToPublish() {
       synchronized (FakeHost.this) {
         return !copying;
       }
@@ -302,7 +302,7 @@ final class FakeHost {
     public void onChange(Runnable listener) {}
 
     @Override
-    public boolean isWatched() {
+    public boolean receivesFileChangeEvents() {
       return true;
     }
 
@@ -317,7 +317,7 @@ final class FakeHost {
         checkAlive();
         edited = false;
         if (!scanFailure.isEmpty()) {
-          throw new RefusedException(Reason.UNSAFE, scanFailure);
+          throw new RefusedException(RefusalReason.UNSAFE, scanFailure);
         }
         return manifest(live);
       }
@@ -328,7 +328,7 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         Manifest tree = manifest(live);
         if (!force && tree.entries().size() * 2 < before.entries().size()) {
-          throw new RefusedException(Reason.SHRUNK, "more than half is gone");
+          throw new RefusedException(RefusalReason.SHRUNK, "more than half is gone");
         }
         live.values().forEach(text -> addBlob(text.getBytes(StandardCharsets.UTF_8)));
         crashIfScheduled("collect");
@@ -387,7 +387,7 @@ final class FakeHost {
         }
         Map<String, TreeEntry> base = appliedManifest.byPath();
         Map<String, TreeEntry> local = manifest(live).byPath();
-        history.observe(base, local);
+        history.recordDirectoryState(base, local);
         Manifest merged =
             cause.keepsNonConflictingEdits() && version != 0
                 ? ThreeWayMerge.mergeTrees(base, local, next.byPath(), history)
@@ -427,7 +427,8 @@ final class FakeHost {
     }
 
     @Override
-    public void preserveRolledBack(long number, Manifest rolledBack, Manifest before) {
+    public void saveRolledBackChangesAsConflictCopies(
+        long number, Manifest rolledBack, Manifest before) {
       synchronized (FakeHost.this) {
         checkAlive();
         for (TreeEntry entry : rolledBack.entries()) {
@@ -516,12 +517,13 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
         if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {
-          throw new EditsRefusedException(new RefusedException(Reason.CHECK, "an edit is bad"));
+          throw new EditsRefusedException(
+              new RefusedException(RefusalReason.CHECK, "an edit is bad"));
         }
         reloads.add(name);
         for (Map.Entry<String, String> file : live.entrySet()) {
           if (file.getValue().equals("crash " + name)) {
-            throw new RefusedException(Reason.RELOAD, file.getKey() + " is bad");
+            throw new RefusedException(RefusalReason.RELOAD, file.getKey() + " is bad");
           }
         }
         service = new TreeMap<>(live);

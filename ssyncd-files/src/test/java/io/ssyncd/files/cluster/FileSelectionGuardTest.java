@@ -40,7 +40,7 @@ class FileSelectionGuardTest {
   }
 
   @Test
-  void remembersAbsentMembersSettingsAcrossRestart() throws Exception {
+  void publishesAfterRestartUsingStoredFilePatternsOfOfflineMember() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w")) {
       cluster.only = List.of("index");
       cluster.start();

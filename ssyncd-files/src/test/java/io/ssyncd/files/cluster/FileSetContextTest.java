@@ -25,7 +25,7 @@ class FileSetContextTest {
   }
 
   @Test
-  void describesFileErrorsThatCarryOnlyAPath() {
+  void errorMessageAddsReasonWhenFileExceptionHasOnlyAPath() {
     assertThat(FileSetContext.errorMessage(new NoSuchFileException("/srv/a")))
         .isEqualTo("/srv/a: no such file or directory");
     assertThat(FileSetContext.errorMessage(new AccessDeniedException("/srv/a")))

@@ -87,7 +87,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void singleRefusalDropsVersionWithItsReason() {
+  void leaderDropsVersionWhenAnyMemberRejectsIt() {
     setStagingProgress("lb1", FileSetStepProgress.State.READY, "");
     setStagingProgress("lb2", FileSetStepProgress.State.REFUSED, "line 3 is bad");
     assertThat(planner.nextStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
@@ -162,7 +162,7 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void memberAbsentDuringCheckCannotVetoVersion() {
+  void memberUnreachableDuringValidationCannotRejectVersionLater() {
     FileSetVersionHistory live = versions(State.LIVE, false);
     setReloadProgress("lb1", FileSetStepProgress.ofCompletedStep(VERSION));
     setStagingProgress("lb2", FileSetStepProgress.State.WORKING, "");

@@ -30,7 +30,7 @@ class FileSetSettingsDigestTest {
    * {@code exclude} differs from another member's.
    */
   @Test
-  void onlySettingIsIncludedInExcludeHashSoOlderReleasesDetectMismatch() {
+  void onlyPatternsChangeExcludeHashSoOlderReleasesDetectMismatch() {
     List<String> none = List.of();
     List<String> exclude = List.of("*.state");
     Path path = Path.of("/srv/web");

@@ -66,7 +66,7 @@ class FileSetVersionHistoryTest {
   }
 
   @Test
-  void secondConcurrentAuthorGetsConflict() {
+  void secondOfTwoConcurrentPublishesIsRejectedAsConflict() {
     long first = publishSuccessfulVersion("a");
     assertThat(apply(stageEntry(first, "b"))).isEqualTo(Outcome.APPLIED);
     long second = index;
@@ -145,7 +145,9 @@ class FileSetVersionHistoryTest {
         other.readSnapshot(in);
         assertThat(in.available()).isZero();
       }
-      assertThat(other.all()).as("seed %d", seed).isEqualTo(table.all());
+      assertThat(other.historiesByFileSet())
+          .as("seed %d", seed)
+          .isEqualTo(table.historiesByFileSet());
       assertThat(other.stateDigest()).as("seed %d", seed).isEqualTo(table.stateDigest());
       assertThat(table.historyOf("web").all().size()).as("seed %d", seed).isLessThanOrEqualTo(4);
     }
@@ -169,6 +171,6 @@ class FileSetVersionHistoryTest {
     assertThat(table.apply(2, new byte[0])).isEqualTo(Outcome.MALFORMED);
     good[0] = 2;
     assertThatIllegalStateException().isThrownBy(() -> table.apply(3, good));
-    assertThat(table.all()).isEmpty();
+    assertThat(table.historiesByFileSet()).isEmpty();
   }
 }

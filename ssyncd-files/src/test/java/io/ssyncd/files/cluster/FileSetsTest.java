@@ -67,10 +67,10 @@ class FileSetsTest {
     cluster.host("a").withheld = List.of(new WithheldPath("shop.key", WithheldPath.Cause.ACL));
     cluster.host("b").edit("page", "draft");
     for (String member : List.of("a", "b")) {
-      FileSetWorker local = cluster.sets(member).requireStarted().all().get(SET);
+      FileSetWorker local = cluster.sets(member).localSetsOrThrow().workersByName().get(SET);
       awaitThat(member + " reports its files", () -> !local.state().problem().isEmpty());
       assertThat(local.state().isBlocked()).as("grounds for files-behind").isFalse();
-      assertThat(FileSetReadiness.evaluate(local, local.state(), next).reason())
+      assertThat(FileSetReadiness.determineReadiness(local, local.state(), next).reason())
           .isEqualTo("version " + next + " is being applied");
     }
   }
@@ -85,7 +85,7 @@ class FileSetsTest {
 
     cluster.host("b").edit("index", "draft");
     awaitThat("it is said", () -> warningCodes("b").contains("files-unpublished"));
-    FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").requireStarted());
+    FileSetReadiness readiness = new FileSetReadiness(cluster.sets("b").localSetsOrThrow());
     long second = Readiness.MAX_DELAY.toNanos();
     assertThat(readiness.readinessByFileSet(0)).containsEntry("files web", Readiness.READY);
     assertThat(readiness.readinessByFileSet(second)).containsEntry("files web", Readiness.READY);
@@ -96,7 +96,7 @@ class FileSetsTest {
   @Test
   void acceptsOperatorRequestsDuringABurstOfEvents() throws Exception {
     startCluster(false, "a", "b", "w");
-    FileSetWorker local = cluster.sets("b").requireStarted().all().get(SET);
+    FileSetWorker local = cluster.sets("b").localSetsOrThrow().workersByName().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
     local.execute(burstIsOver::join);
     for (int event = 0; event < 10_000; event++) {
@@ -173,7 +173,7 @@ class FileSetsTest {
 
     cluster.host("a").edit("page", "refuse a");
     assertThat(awaitRefusal(cluster.publish("a")).reason())
-        .isEqualTo(RefusedException.Reason.CHECK);
+        .isEqualTo(RefusedException.RefusalReason.CHECK);
     awaitThat("the edit is told", () -> warningCodes("a").equals(List.of("files-unpublished")));
     cluster.editAndPublish("a", "page", "good");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -258,7 +258,7 @@ class FileSetsTest {
     assertThat(one.handle((v, e) -> e == null)).succeedsWithin(AWAIT_TIMEOUT);
     boolean first = !one.isCompletedExceptionally();
     assertThat(awaitRefusal(first ? other : one).reason())
-        .isEqualTo(RefusedException.Reason.CONFLICT);
+        .isEqualTo(RefusedException.RefusalReason.CONFLICT);
     assertThat(first ? one : other).succeedsWithin(AWAIT_TIMEOUT);
     cluster.awaitConvergence(List.of("a", "b", "c"));
     String loser = first ? "b" : "a";
@@ -267,7 +267,7 @@ class FileSetsTest {
   }
 
   @Test
-  void emptyMemberFetchesFromIntactPeerWithoutWipingOthers() throws Exception {
+  void emptyMemberFetchesFilesFromPeerInsteadOfPublishingEmptyDirectory() throws Exception {
     startCluster(true, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -343,7 +343,7 @@ class FileSetsTest {
    * the live version.
    */
   @Test
-  void publishesARefusedEditAgainAfterAnotherEdit() throws Exception {
+  void retriesRejectedPublishAfterFilesChangeAgain() throws Exception {
     startCluster(true, "a", "b");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -465,7 +465,7 @@ class FileSetsTest {
   }
 
   @Test
-  void verifyReportsWhyMembersTreeIsUnreadable() throws Exception {
+  void verifyCommandReportsWhyMemberCannotReadItsDirectory() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -504,7 +504,7 @@ class FileSetsTest {
   }
 
   @Test
-  void leaderPublishesWhilePromotionIsBlockedOnPound() throws Exception {
+  void fileSetIsPublishedWhileNewLeaderIsBlockedWritingSessionsToPound() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -583,7 +583,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void installsPeersVersionAfterSameEditWasDryRunAndRevertedLocally() throws Exception {
+  void memberInstallsPeersVersionWhenItEqualsOwnEarlierDryRun() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -606,7 +606,7 @@ class FileSetsTest {
     cluster.kill("c");
     cluster.host("a").edit("index", "broken");
     awaitThat("it is seen", () -> !cluster.sets("a").status().get(0).members().get(0).equal());
-    assertThat(cluster.sets("a").restoreLastKnown(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("a").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(cluster.sets("a").status().get(0).members().get(0).equal()).isTrue();
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
     assertThat(cluster.host("a").allStoredContents()).contains("broken");
@@ -634,7 +634,9 @@ class FileSetsTest {
     FileSetVersion version = cluster.editAndPublish("a", "key", "secret");
     Hash key = Hash.of(Bytes.utf8("secret").toArray());
     byte[] request =
-        FileSetPeerRequest.chunkRequest(SET, version.manifest(), key, 0).encode().toArray();
+        FileSetPeerRequest.createBlobChunkRequest(SET, version.manifest(), key, 0)
+            .encode()
+            .toArray();
     assertThat(cluster.sets("a").answer("b", request))
         .succeedsWithin(AWAIT_TIMEOUT)
         .isEqualTo(Bytes.utf8("secret").toArray());
@@ -643,7 +645,7 @@ class FileSetsTest {
         .withThrowableThat()
         .withMessageContaining("w is not a member");
     byte[] other =
-        FileSetPeerRequest.chunkRequest(SET, version.manifest(), Hash.of(new byte[1]), 0)
+        FileSetPeerRequest.createBlobChunkRequest(SET, version.manifest(), Hash.of(new byte[1]), 0)
             .encode()
             .toArray();
     assertThat(cluster.sets("a").answer("b", other))

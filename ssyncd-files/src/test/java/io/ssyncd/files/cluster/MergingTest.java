@@ -5,7 +5,7 @@ import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.files.Dismissal;
+import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSetVersion.State;
 import io.ssyncd.files.WithheldPath;
 import io.ssyncd.node.Readiness;
@@ -106,9 +106,9 @@ class MergingTest {
         "b is ready", () -> Readiness.READY.equals(cluster.sets("b").readiness().get("files web")));
     assertThat(cluster.sets("b").conflictCopyCounts()).containsEntry(SET, 1);
 
-    assertThat(cluster.sets("w").dismiss(SET))
+    assertThat(cluster.sets("w").dismissConflictCopies(SET))
         .succeedsWithin(AWAIT_TIMEOUT)
-        .isEqualTo(List.of(new Dismissal("b", 1, null)));
+        .isEqualTo(List.of(new ConflictDismissalResult("b", 1, null)));
     awaitWarningCleared("files-displaced");
   }
 
@@ -126,7 +126,7 @@ class MergingTest {
     startCluster(false);
     createConflictOnMemberB();
     cluster.kill("b");
-    assertThat(cluster.sets("a").dismiss(SET))
+    assertThat(cluster.sets("a").dismissConflictCopies(SET))
         .succeedsWithin(AWAIT_TIMEOUT)
         .satisfies(
             results ->
@@ -137,7 +137,7 @@ class MergingTest {
   }
 
   @Test
-  void localEditMatchingVersionMissedWhileOfflineIsNotReportedAsConflict() throws Exception {
+  void offlineMembersEditIsNoConflictWhenItEqualsAMissedVersion() throws Exception {
     startCluster(false);
     cluster.kill("b");
     cluster.host("b").edit("index", "step 1");
@@ -147,12 +147,13 @@ class MergingTest {
     cluster.awaitConvergence(HOLDERS);
     awaitThat(
         "b has no copy",
-        () -> cluster.sets("b").requireStarted().find(SET).tree().displacedEdits().isEmpty());
+        () ->
+            cluster.sets("b").localSetsOrThrow().findWorker(SET).tree().displacedEdits().isEmpty());
     assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("index", "step 1"));
   }
 
   @Test
-  void rollbackWarnsOnMembersWithRolledBackEditAndKeepsUnrelatedEdits() throws Exception {
+  void rollbackWarnsMembersWhoseEditWasUndoneAndKeepsOtherEdits() throws Exception {
     startCluster(false);
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
@@ -165,7 +166,7 @@ class MergingTest {
   }
 
   @Test
-  void editsThatFailTheCheckDoNotBlockAVersionAndNeverReachTheService() throws Exception {
+  void localEditsFailingCheckCommandAreRemovedSoNewVersionLoads() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "refuse b");
     assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.PROVEN);
@@ -191,7 +192,7 @@ class MergingTest {
     assertThat(cluster.sets("b").restore(SET, 0)).succeedsWithin(AWAIT_TIMEOUT);
     awaitConflictCopyWarning("on b, the edit of one", "files restore or");
     cluster.host("b").edit("two", "draft");
-    assertThat(cluster.sets("b").restoreLastKnown(SET)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(cluster.sets("b").restoreLastStoredVersion(SET)).succeedsWithin(AWAIT_TIMEOUT);
     awaitConflictCopyWarning("on b, the edit of two", "--last-known");
   }
 }

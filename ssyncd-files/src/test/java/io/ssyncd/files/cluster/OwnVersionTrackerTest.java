@@ -47,7 +47,7 @@ class OwnVersionTrackerTest {
           List<FileSetVersion> all =
               cluster
                   .sets("a")
-                  .requireStarted()
+                  .localSetsOrThrow()
                   .context()
                   .table()
                   .historyOf(FilesCluster.SET)

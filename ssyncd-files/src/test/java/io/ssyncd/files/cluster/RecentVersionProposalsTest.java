@@ -18,7 +18,7 @@ class RecentVersionProposalsTest {
     proposals.add(0, manifest, ProposalSource.LIVE_DIRECTORY);
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
 
-    proposals.withdrawLiveProposals();
+    proposals.withdrawProposalsFromLiveDirectory();
     proposals.clear();
     assertThat(proposals.isWithdrawn(now, late)).isTrue();
 
@@ -28,7 +28,7 @@ class RecentVersionProposalsTest {
     // A proposal imported from another directory is not withdrawn together with proposals from the
     // live directory.
     proposals.add(0, manifest, ProposalSource.IMPORTED);
-    proposals.withdrawLiveProposals();
+    proposals.withdrawProposalsFromLiveDirectory();
     assertThat(proposals.isWithdrawn(now, late)).isFalse();
   }
 }

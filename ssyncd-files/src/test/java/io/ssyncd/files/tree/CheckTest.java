@@ -62,7 +62,7 @@ class CheckTest {
   }
 
   @Test
-  void checkSeesStagedVersionAtLivePathWithExcludedLocalFiles() throws Exception {
+  void checkCommandSeesNewVersionAndExcludedFilesAtLivePath() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");
@@ -89,7 +89,7 @@ class CheckTest {
    * unchecked.
    */
   @Test
-  void checksUnpublishedEditsBeforeReload() throws Exception {
+  void runsCheckCommandOnUnpublishedEditsBeforeReload() throws Exception {
     setCheckScript("! grep -q bad \"$1\"/a.cfg");
     two.reload.addAll(List.of("/bin/sh", "-c", "echo read >> " + dir.resolve("reloads")));
     two.write("a.cfg", "new");
@@ -113,7 +113,8 @@ class CheckTest {
     try (OutputStream writer = Files.newOutputStream(two.etc.resolve("next.pem"))) {
       writer.write('h');
       assertThatThrownBy(() -> two.tree().reloadService())
-          .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
+          .isInstanceOfSatisfying(
+              EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
               WithheldPath.describe(
                   List.of(new WithheldPath("next.pem", WithheldPath.Cause.OPEN))));
@@ -126,7 +127,7 @@ class CheckTest {
    * series of new versions.
    */
   @Test
-  void discardsFilesWrittenByCheck() throws Exception {
+  void discardsFilesWrittenByCheckCommand() throws Exception {
     two.applyVersion(7, one.write("a.cfg", "old").write("b.cfg", "same").collect(), one);
     setCheckScript("cd \"$1\"; echo checked | tee -a a.cfg b.cfg > log");
     two.open(DiskWriteObserver.NONE);
@@ -176,7 +177,7 @@ class CheckTest {
     assertThatThrownBy(() -> two.tree().stage(8, next))
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.reason()).isEqualTo(RefusedException.Reason.CHECK))
+            e -> assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.CHECK))
         .hasMessageContaining("code 4")
         .hasMessageContaining("line 3: wrong");
     assertThat(two.read("a.cfg")).isEqualTo("good");

@@ -84,7 +84,7 @@ class ConvergeTest {
       two.applyVersion(version, next, one);
       return version;
     } catch (RefusedException e) {
-      assertThat(e.reason()).isEqualTo(RefusedException.Reason.BUSY);
+      assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.BUSY);
       return version - 1;
     }
   }

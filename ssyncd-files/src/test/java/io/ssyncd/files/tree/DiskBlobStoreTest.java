@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void blobAddedByAnotherStoreInstanceSurvivesFirstPrune() throws Exception {
+  void firstPruneKeepsBlobWrittenByAnotherStoreInstance() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());
@@ -174,7 +174,7 @@ class DiskBlobStoreTest {
    * exits.
    */
   @Test
-  void secondStoreInstanceKeepsTempFilesButPruningDeletesStaleTempFiles() throws Exception {
+  void blobStoreDeletesStaleTempFilesWhenPruningButNotWhenOpened() throws Exception {
     byte[] large = new byte[200_000];
     Hash hash = Hash.of(large);
     InputStream halfWay =

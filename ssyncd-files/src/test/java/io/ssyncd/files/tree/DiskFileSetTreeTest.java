@@ -9,7 +9,7 @@ import io.ssyncd.files.DisplacedEdit.Cause;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.RefusedException;
-import io.ssyncd.files.RefusedException.Reason;
+import io.ssyncd.files.RefusedException.RefusalReason;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeRules;
@@ -52,7 +52,7 @@ class DiskFileSetTreeTest {
     two.close();
   }
 
-  private static void assertRefused(Reason reason, String text, ThrowingCallable call) {
+  private static void assertRefused(RefusalReason reason, String text, ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.reason()).isEqualTo(reason))
@@ -155,7 +155,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void keepsDirectoryWithExcludedFilesWithoutCreatingVersion() throws Exception {
+  void directoryDeletedByPeerStaysUnpublishedWhenItHoldsOnlyExcludedFiles() throws Exception {
     one.write("run/a.cfg", "1").write("b", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("run/x.sock", "").write("local", "this host's");
@@ -207,10 +207,10 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesToCollectFileOpenForWriting() throws Exception {
+  void refusesToPublishFileThatIsOpenForWriting() throws Exception {
     try (OutputStream writer = Files.newOutputStream(one.etc.resolve("half"))) {
       writer.write('h');
-      assertRefused(Reason.BUSY, "half", one::collect);
+      assertRefused(RefusalReason.BUSY, "half", one::collect);
     }
     assertThat(one.collect().byPath()).containsOnlyKeys("half");
   }
@@ -220,7 +220,7 @@ class DiskFileSetTreeTest {
    * version replaces it.
    */
   @Test
-  void preservesWritesThroughDescriptorOpenedBeforeSwitch() throws Exception {
+  void keepsWritesToFileOpenedBeforeNewVersionReplacedIt() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
@@ -263,7 +263,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void editMissedByInotifyIsPublishedManuallyAndUndoneByRestore() throws Exception {
+  void manualPublishAndRestoreBothDetectEditsThatInotifyMissed() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     two.applyVersion(7, first, one);
     editWithoutInotifyEvent(one, "a", "untold");
@@ -292,7 +292,7 @@ class DiskFileSetTreeTest {
   void refusesWorldWritableDirectoryWithStickyBit() throws Exception {
     one.write("tmp/a", "1");
     Files.setAttribute(one.etc.resolve("tmp"), "unix:mode", 01777);
-    assertRefused(Reason.UNSAFE, "tmp has the sticky bit", one::collect);
+    assertRefused(RefusalReason.UNSAFE, "tmp has the sticky bit", one::collect);
   }
 
   @Test
@@ -312,7 +312,7 @@ class DiskFileSetTreeTest {
 
   /** For a directory that exists at staging time, only the changed files are staged. */
   @Test
-  void restoresCompleteDirectoryDeletedAfterStaging() throws Exception {
+  void installRecreatesWholeDirectoryWhenUserDeletedItAfterStaging() throws Exception {
     // Deleting "dir" later in this test removes most files of the file set.
     one.write("dir/a", "1").write("dir/b", "1").write("other", "1");
     Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
@@ -327,7 +327,7 @@ class DiskFileSetTreeTest {
 
   /** The leader extends a member's staging timeout for as long as the member reports progress. */
   @Test
-  void stagingYieldsToSessionTrafficAndReportsProgress() throws Exception {
+  void stagingIsThrottledDuringSessionReplicationAndReportsProgress() throws Exception {
     Manifest next = one.write("a", "1".repeat(3 << 20)).write("b", "2").collect();
     two.fetch(next, one);
     AtomicInteger throttleChecks = new AtomicInteger();
@@ -341,15 +341,15 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesEscapingSymlinkAndOversizedFileByName() throws Exception {
+  void rejectsEscapingSymlinkAndOversizedFileAndNamesThemInError() throws Exception {
     one.link("out", "/etc/passwd");
-    assertRefused(Reason.UNSAFE, "out links to /etc/passwd", one::collect);
+    assertRefused(RefusalReason.UNSAFE, "out links to /etc/passwd", one::collect);
     Files.delete(one.etc.resolve("out"));
 
     try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
       large.setLength(TreeRules.MAX_FILE_BYTES + 1);
     }
-    assertRefused(Reason.BOUND, "large", one::collect);
+    assertRefused(RefusalReason.BOUND, "large", one::collect);
   }
 
   @Test
@@ -359,13 +359,15 @@ class DiskFileSetTreeTest {
     Files.delete(one.etc.resolve("a"));
     Files.delete(one.etc.resolve("b"));
     assertRefused(
-        Reason.SHRUNK, "2 of 3 files", () -> one.tree().prepareForPublishing(before, false));
+        RefusalReason.SHRUNK, "2 of 3 files", () -> one.tree().prepareForPublishing(before, false));
     assertThat(one.tree().prepareForPublishing(before, true).entries()).hasSize(1);
 
     StagedTree.deleteAll(one.etc);
     assertRefused(
-        Reason.SHRUNK, "not a directory", () -> one.tree().prepareForPublishing(before, true));
-    assertRefused(Reason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
+        RefusalReason.SHRUNK,
+        "not a directory",
+        () -> one.tree().prepareForPublishing(before, true));
+    assertRefused(RefusalReason.SHRUNK, "not a directory", () -> one.tree().stage(7, before));
     assertThat(one.etc).doesNotExist();
     assertThat(one.tree().liveVersion()).isZero();
   }
@@ -377,7 +379,7 @@ class DiskFileSetTreeTest {
         new TreeEntry(
             "a", file.type(), 0644, "no-such-user", "root", 0, 1, file.hash(), file.target());
     assertRefused(
-        Reason.OWNER,
+        RefusalReason.OWNER,
         "no-such-user",
         () -> one.tree().stage(7, new Manifest(List.of(unknownOwnerEntry))));
     assertThat(one.read("a")).isEqualTo("1");
@@ -385,7 +387,7 @@ class DiskFileSetTreeTest {
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void refusesOwnerThatHasDifferentLocalName() throws Exception {
+  void rejectsNumericOwnerWhenThatUidHasALocalUserName() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -400,14 +402,14 @@ class DiskFileSetTreeTest {
             entry.hash(),
             null);
     assertRefused(
-        Reason.OWNER,
+        RefusalReason.OWNER,
         "0 belongs to root",
         () -> one.tree().stage(7, new Manifest(List.of(numbered))));
   }
 
   /** Otherwise the outdated files underneath the mount point would be published to all members. */
   @Test
-  void filesExposedByUnmountingBindMountAreNotAnEdit() throws Exception {
+  void unmountingBindMountOverFileSetDoesNotCountAsLocalEdit() throws Exception {
     two.write("a", "of the package");
     String real = Files.createDirectory(dir.resolve("real")).toString();
     String at = two.etc.toString();
@@ -427,7 +429,7 @@ class DiskFileSetTreeTest {
    * Commands such as {@code rsync --delete} and {@code git clean} can delete the .ssyncd directory.
    */
   @Test
-  void keepsLiveVersionWhenInternalDirectoryIsDeleted() throws Exception {
+  void installedVersionIsRememberedWhenMetadataDirectoryIsDeleted() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     StagedTree.deleteAll(two.etc.resolve(".ssyncd"));
     two.write("a", "edited");
@@ -441,7 +443,7 @@ class DiskFileSetTreeTest {
 
   /** Deployments and manual rollbacks often rename a prepared directory into place. */
   @Test
-  void treatsReplacedRootDirectoryAsEdit() throws Exception {
+  void replacingFileSetDirectoryCountsAsLocalEdit() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     Path older = two.etc.resolveSibling("older");
     ExternalCommand.run(List.of("cp", "-a", two.etc.toString(), older.toString())).assertSuccess();
@@ -460,7 +462,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void unstagesAndRollsBackVersions() throws Exception {
+  void discardsStagedVersionAndReinstallsOlderVersion() throws Exception {
     Manifest first = one.write("a", "1").collect();
     two.applyVersion(7, first, one);
     Manifest second = one.write("a", "2").collect();

@@ -156,7 +156,7 @@ class DisplacedTest {
   }
 
   @Test
-  void atConflictCopySizeLimitRejectsOnlyVersionsThatCauseNewConflicts() throws Exception {
+  void rejectsOnlyConflictingVersionsWhenConflictCopyStorageIsFull() throws Exception {
     applyConflictingVersion(8, "mine");
     try (RandomAccessFile copy =
         new RandomAccessFile(two.etc.resolve(".ssyncd/aside/8/a").toFile(), "rw")) {
@@ -260,7 +260,7 @@ class DisplacedTest {
   }
 
   @Test
-  void conflictCopyDoesNotFollowSymlinkSavedByEarlierConflict() throws Exception {
+  void savingConflictCopyNeverWritesThroughPreviouslySavedSymlink() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
     two.link("d", outside.toString()).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
     two.write("d/x", "mine").tree().installVersion(7, first, Cause.LAST_KNOWN, false);
@@ -285,7 +285,7 @@ class DisplacedTest {
   }
 
   @Test
-  void theCombinationOfAVersionAndLocalEditsIsCheckedBeforeTheReload() throws Exception {
+  void checkCommandValidatesNewVersionWithLocalEditsBeforeReload() throws Exception {
     configureCheckAndReload();
     two.open(DiskWriteObserver.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
@@ -328,7 +328,7 @@ class DisplacedTest {
   }
 
   @Test
-  void recordsDisplacedUnsafeSymlinksWithOneWrite() throws Exception {
+  void writesConflictCopyIndexOnceWhenManySymlinksAreReplaced() throws Exception {
     for (int link = 0; link < 20; link++) {
       two.link("link-" + link, "/outside");
     }

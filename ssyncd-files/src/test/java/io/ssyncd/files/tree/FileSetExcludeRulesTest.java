@@ -59,7 +59,7 @@ class FileSetExcludeRulesTest {
         "a.swp",
         "~"
       })
-  void doesNotExcludeSimilarNames(String path) {
+  void doesNotExcludeNamesThatOnlyResembleExcludedOnes(String path) {
     assertThat(excludes.isExcluded(path)).isFalse();
   }
 }

@@ -77,7 +77,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void changeNotifiesListenerAndReportsSettleDelay() throws Exception {
+  void fileChangeNotifiesListenerAndSchedulesScanAfterQuietPeriod() throws Exception {
     CountDownLatch woken = new CountDownLatch(1);
     watch.onChange(woken::countDown);
     assertThat(watch.millisUntilScanDue()).isGreaterThan(50_000);
@@ -91,7 +91,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void rescansAndWatchesNewDirectory() throws Exception {
+  void watcherRescansAndWatchesNewlyCreatedDirectory() throws Exception {
     Path inner = Files.createDirectory(dir.resolve("new"));
     awaitChange();
     watch.onScanStart();
@@ -114,7 +114,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void periodicScanDoesNotMarkChangingTreeAsSettled() throws Exception {
+  void publishingStillWaitsForQuietPeriodAfterPeriodicScan() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
     assertThat(watch.isReadyToPublish()).isTrue();
     Files.createFile(dir.resolve("a"));

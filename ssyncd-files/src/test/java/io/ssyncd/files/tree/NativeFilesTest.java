@@ -32,7 +32,7 @@ class NativeFilesTest {
    * JVM.
    */
   @Test
-  void leaseProbeNeitherFailsWritersNorKillsProcess() throws Exception {
+  void checkingForOpenWritersDoesNotDisturbConcurrentWriter() throws Exception {
     Path file = Files.createFile(dir.resolve("a"));
     CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> write(file));
     int probeCount = 0;

@@ -87,7 +87,7 @@ class PosixAclsTest {
     assertThatThrownBy(() -> two.tree().prepareForPublishing(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
             RefusedException.class,
-            e -> assertThat(e.reason()).isEqualTo(RefusedException.Reason.UNSAFE))
+            e -> assertThat(e.reason()).isEqualTo(RefusedException.RefusalReason.UNSAFE))
         .hasMessageContaining(
             WithheldPath.describe(List.of(new WithheldPath("shop.key", Cause.ACL))));
 
@@ -107,7 +107,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void arrivingFilesInheritNoDefaultAcl() throws Exception {
+  void newlyInstalledFilesDoNotInheritDefaultAcl() throws Exception {
     Files.createDirectory(two.etc.resolve("certs"));
     for (String each : List.of("", "certs")) {
       NativeFiles.setAttribute(two.etc.resolve(each), PosixAcls.DEFAULT, acl(0755, 7));
@@ -127,7 +127,7 @@ class PosixAclsTest {
    * for a 0600 file whose ACL lets another user read it.
    */
   @Test
-  void aReplacedFileKeepsTheReceiversAcl() throws Exception {
+  void fileKeepsItsLocalAclWhenNewVersionReplacesIt() throws Exception {
     chmod(one.write("shop.key", "1").etc.resolve("shop.key"), 0640);
     two.applyVersion(7, one.collect(), one);
     Path key = two.etc.resolve("shop.key");
@@ -178,7 +178,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void concurrentChmodDoesNotExposeLocallyRestrictedFile() throws Exception {
+  void locallyRestrictedFileStaysPrivateWhenPeerWidensItsMode() throws Exception {
     chmod(one.write("a.cfg", "public").etc.resolve("a.cfg"), 0644);
     two.applyVersion(7, one.collect(), one);
     chmod(two.write("a.cfg", "secret").etc.resolve("a.cfg"), 0600);

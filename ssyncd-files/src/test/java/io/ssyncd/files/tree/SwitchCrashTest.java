@@ -38,7 +38,7 @@ class SwitchCrashTest {
   }
 
   @Test
-  void completesSwitchAfterCrashAtSelectedSteps() throws Exception {
+  void recoveryFinishesVersionInstallAfterCrashAtSelectedSteps() throws Exception {
     for (int step : new int[] {3, 12, 20}) {
       crashAtStepAndVerifyRecovery(step);
     }
@@ -46,7 +46,7 @@ class SwitchCrashTest {
 
   @Test
   @Tag("long")
-  void completesSwitchAfterCrashAtEveryStep() throws Exception {
+  void recoveryFinishesVersionInstallAfterCrashAtEveryStep() throws Exception {
     int step = 0;
     while (crashAtStepAndVerifyRecovery(step)) {
       step++;
@@ -56,7 +56,7 @@ class SwitchCrashTest {
 
   /** Otherwise the partly restored files would be published as a local edit. */
   @Test
-  void completesRestoreOfLiveVersionAfterCrash() throws Exception {
+  void recoveryFinishesReinstallingCurrentVersionAfterCrash() throws Exception {
     try (TestHost one = new TestHost(dir)) {
       Manifest first = one.write("a", "1").write("b", "1").collect();
       one.tree().markPublished(7, first);

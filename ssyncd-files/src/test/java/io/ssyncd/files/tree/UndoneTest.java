@@ -76,7 +76,7 @@ class UndoneTest {
   private void rollBack(long version, Manifest edited) throws Exception {
     two.tree().stage(7, first);
     two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
-    two.tree().preserveRolledBack(version, edited, first);
+    two.tree().saveRolledBackChangesAsConflictCopies(version, edited, first);
   }
 
   @Test
@@ -96,7 +96,7 @@ class UndoneTest {
   }
 
   @Test
-  void displacedModesOwnersAndDeletionsAreReportedUntilTheyAreDismissed() throws Exception {
+  void overwrittenChmodChownAndDeletionAreReportedUntilDismissed() throws Exception {
     assumeRoot();
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
@@ -131,7 +131,7 @@ class UndoneTest {
   }
 
   @Test
-  void fileDeletedOnBothMembersAndRecreatedLocallyIsNotAConflict() throws Exception {
+  void recreatingFileIsNoConflictWhenBothMembersDeletedIt() throws Exception {
     Files.delete(one.etc.resolve("a"));
     Files.delete(two.etc.resolve("a"));
     two.tree().readCurrentManifest();
@@ -148,7 +148,7 @@ class UndoneTest {
   }
 
   @Test
-  void reportsFileDeletedBetweenProposingAndInstallingFirstVersion() throws Exception {
+  void reportsDeletionOverwrittenByInstallOfFirstVersion() throws Exception {
     Files.delete(one.etc.resolve("a"));
     one.open(DiskWriteObserver.NONE).installVersion(7, first, Cause.CONFLICT, true);
     assertThat(one.tree().displacedEdits()).extracting(DisplacedEdit::path).containsExactly("a");
@@ -160,7 +160,7 @@ class UndoneTest {
     two.tree().markPublished(8, edited);
     two.write("a", "later");
     rollBack(8, edited);
-    two.tree().preserveRolledBack(8, edited, first);
+    two.tree().saveRolledBackChangesAsConflictCopies(8, edited, first);
     assertThat(describeUndoneChanges())
         .containsExactlyInAnyOrder(
             "a CONFLICT later", "a ROLLED_BACK shared", "b ROLLED_BACK kept");
@@ -192,7 +192,7 @@ class UndoneTest {
   }
 
   @Test
-  void aDirectoryThatIsDeletedDuringASwitchStaysDeleted() throws Exception {
+  void directoryDeletedDuringVersionInstallStaysDeleted() throws Exception {
     Manifest next = one.write("a", "2").collect();
     two.open(
         what -> {

@@ -106,7 +106,7 @@ class WithholdingTest {
     assertThat(tree.isScanDue()).isTrue();
     awaitFileTimes();
     tree.scan(ScanDepth.CHANGED_FILES);
-    assertThat(tree.isSettled()).isTrue();
+    assertThat(tree.isStableEnoughToPublish()).isTrue();
     return tree.prepareLastScanForPublishing(base);
   }
 
@@ -135,10 +135,10 @@ class WithholdingTest {
   }
 
   @Test
-  void publishesTheRestWhileAFileKeepsChanging() throws Exception {
+  void publishesOtherFilesWhileOneFileKeepsChanging() throws Exception {
     host.write("shop.pem", "new").write("run/status", "1");
     awaitEvents();
-    assertThat(tree.isSettled()).isFalse();
+    assertThat(tree.isStableEnoughToPublish()).isFalse();
 
     Manifest next = scanAfterMaxDelay(() -> host.write("run/status", "2"));
 
@@ -154,7 +154,7 @@ class WithholdingTest {
   }
 
   @Test
-  void aWithheldFileDoesNotDelayLaterEdits() throws Exception {
+  void fileLeftUnpublishedDoesNotDelayPublishingOfLaterEdits() throws Exception {
     scanAfterMaxDelay(() -> host.write("run/status", "1"));
     host.write("shop.pem", "new");
     awaitEvents();
@@ -165,7 +165,7 @@ class WithholdingTest {
     assertThat(tree.isScanDue()).isTrue();
     tree.scan(ScanDepth.CHANGED_FILES);
 
-    assertThat(tree.isSettled()).isTrue();
+    assertThat(tree.isStableEnoughToPublish()).isTrue();
     assertFileContent(tree.prepareLastScanForPublishing(base), "shop.pem", "new");
     assertFileContent(tree.prepareLastScanForPublishing(base), "run/status", "0");
     assertFileContent(tree.prepareForPublishing(base, false), "run/status", "2");
@@ -175,7 +175,7 @@ class WithholdingTest {
   }
 
   @Test
-  void doesNotPublishDeletionUntilItSettles() throws Exception {
+  void publishesDeletionOnlyAfterQuietPeriod() throws Exception {
     Manifest next = scanAfterMaxDelay(() -> StagedTree.deleteAll(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
@@ -208,7 +208,7 @@ class WithholdingTest {
       host.write("shop.pem", "new");
       settleAndScan();
       advanceClock(SETTLE);
-      assertThat(tree.isSettled()).isFalse();
+      assertThat(tree.isStableEnoughToPublish()).isFalse();
       assertThat(tree.withheldPaths()).isEmpty();
       assertThatThrownBy(() -> tree.prepareForPublishing(base, false))
           .hasMessageContaining("a.cfg is still");
@@ -219,7 +219,7 @@ class WithholdingTest {
       assertFileContent(next, "a.cfg", "1");
       assertThat(tree.withheldPaths()).containsExactly(new WithheldPath("a.cfg", Cause.OPEN));
       settleAndScan();
-      assertThat(tree.isSettled()).isTrue();
+      assertThat(tree.isStableEnoughToPublish()).isTrue();
       assertThat(tree.prepareForPublishing(base, false)).isEqualTo(next);
       assertThat(tree.pathsOmittedFromLastPublish()).isEqualTo(tree.withheldPaths());
     }
@@ -230,7 +230,7 @@ class WithholdingTest {
   }
 
   @Test
-  void longSettleTimeDoesNotExtendReloadDelayForOpenFile() throws Exception {
+  void reloadWaitForOpenFileIsLimitedEvenWithLongQuietPeriod() throws Exception {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
@@ -239,19 +239,20 @@ class WithholdingTest {
       log.write('l');
       tree.scan(ScanDepth.CHANGED_FILES);
       assertThatThrownBy(tree::reloadService)
-          .isInstanceOfSatisfying(EditsRefusedException.class, e -> assertThat(e.isBusy()).isTrue())
+          .isInstanceOfSatisfying(
+              EditsRefusedException.class, e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
               WithheldPath.describe(List.of(new WithheldPath("log", Cause.OPEN))));
 
       advanceClock(MAX_DELAY);
 
       assertThatCode(tree::reloadService).doesNotThrowAnyException();
-      assertThat(tree.isSettled()).isFalse();
+      assertThat(tree.isStableEnoughToPublish()).isFalse();
     }
   }
 
   @Test
-  void anOpenLogBeyondTheSizeLimitIsWithheld() throws Exception {
+  void openLogFileIsLeftUnpublishedWhenItExceedsSizeLimit() throws Exception {
     try (RandomAccessFile log = new RandomAccessFile(host.etc.resolve("log").toFile(), "rw")) {
       log.setLength(TreeRules.MAX_FILE_BYTES + 1);
 
@@ -261,7 +262,7 @@ class WithholdingTest {
   }
 
   @Test
-  void withholdsUnusualNamesAtOnceAndEscapesThem() throws Exception {
+  void skipsFilesWithInvalidNamesAndReportsEscapedNames() throws Exception {
     runShell("touch \"$(printf 'caf\\351.html')\" \"$(printf 'a\\033b')\"; echo new > shop.pem");
     runShell("ln -s \"$(printf 'caf\\351.html')\" link");
 
@@ -280,7 +281,7 @@ class WithholdingTest {
   }
 
   @Test
-  void reportsContentThatIsNamedLikeVimsTestFile() throws Exception {
+  void reportsNonEmptyFileAsUnreplicableWhenItHasVimTempFileName() throws Exception {
     runShell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
 
     Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
@@ -289,7 +290,8 @@ class WithholdingTest {
     assertThat(tree.withheldPaths())
         .containsExactlyInAnyOrder(
             new WithheldPath("4913", Cause.RESERVED), new WithheldPath("ids/4913", Cause.RESERVED));
-    assertThat(new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimTestFile("ids/4913"))
+    assertThat(
+            new FileSetExcludeRules(List.of("4913")).isExcludedSolelyForVimTempFileName("ids/4913"))
         .isFalse();
   }
 

@@ -55,8 +55,8 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
    * @param backends the backends in file order, including redirects
    * @param emergency the backend used when all others are down, or null; it has no id, so its
    *     sessions are reported as backend 0 with its own address
-   * @param path the URL path prefix; if empty, {@link #pathAt} derives it from the service's
-   *     position
+   * @param path the URL path prefix; if empty, {@link #urlPrefixInListener} derives it from the
+   *     service's position
    */
   public record Service(
       String name,
@@ -90,7 +90,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     /**
      * Returns the URL path prefix of this service when it is at the given position in a listener.
      */
-    public String pathAt(int position) {
+    public String urlPrefixInListener(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
@@ -98,7 +98,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
      * Returns the URL path prefix of this service when it is at the given position among the global
      * services.
      */
-    public String globalPathAt(int position) {
+    public String urlPrefixAsGlobalService(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }
@@ -144,14 +144,14 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     for (String listener : spec.split("/", -1)) {
       List<Service> services = new ArrayList<>();
       for (String service : listener.split(",", -1)) {
-        services.add(serviceOfSpec(service, listeners.size() + 1, services.size() + 1));
+        services.add(parseServiceSpec(service, listeners.size() + 1, services.size() + 1));
       }
       listeners.add(new Listener("127.0.0.1", 0, services));
     }
     return new Farm(name, listeners);
   }
 
-  private static Service serviceOfSpec(String spec, int listener, int service)
+  private static Service parseServiceSpec(String spec, int listener, int service)
       throws PoundCfgException {
     int[] numbers;
     try {

@@ -54,13 +54,13 @@ public final class Main {
       clock.set(longOption(options, "clock", 0));
     }
     PoundSimulator pound = start(options, clock);
-    var unused = pound.crashFuture().thenAccept(Main::halt);
+    var unused = pound.crashFuture().thenAccept(Main::exitAsSimulatedCrash);
     serveCommands(pound, clock);
     pound.close();
     System.exit(0);
   }
 
-  private static void halt(String reason) {
+  private static void exitAsSimulatedCrash(String reason) {
     System.err.println("dead: " + reason);
     System.err.flush();
     Runtime.getRuntime().halt(CRASH_EXIT_STATUS);
@@ -70,10 +70,11 @@ public final class Main {
     try {
       Farm farm = loadFarm(options);
       if (farm.name().getBytes(StandardCharsets.UTF_8).length >= Farm.FATAL_NAME_BYTES) {
-        halt("a farm name of " + farm.name().length() + " characters crashes Pound");
+        exitAsSimulatedCrash(
+            "a farm name of " + farm.name().length() + " characters crashes Pound");
       }
-      PoundSimulator.Options simulatorOptions =
-          new PoundSimulator.Options(
+      PoundSimulator.SimulatorOptions simulatorOptions =
+          new PoundSimulator.SimulatorOptions(
               Duration.ofMillis(longOption(options, "sweep", 60_000)),
               clock,
               longOption(options, "seed", 1),

@@ -54,9 +54,9 @@ final class PoundAddressFormat {
       }
     }
     if (from < 0) {
-      return join(groups, 0, GROUPS);
+      return joinHexGroups(groups, 0, GROUPS);
     }
-    return join(groups, 0, from) + "::" + join(groups, from + length, GROUPS);
+    return joinHexGroups(groups, 0, from) + "::" + joinHexGroups(groups, from + length, GROUPS);
   }
 
   private static int countZeroGroups(int[] groups, int from) {
@@ -67,7 +67,7 @@ final class PoundAddressFormat {
     return i - from;
   }
 
-  private static String join(int[] groups, int from, int to) {
+  private static String joinHexGroups(int[] groups, int from, int to) {
     StringBuilder text = new StringBuilder();
     for (int i = from; i < to; i++) {
       text.append(i == from ? "" : ":").append(Integer.toHexString(groups[i]));

@@ -25,16 +25,16 @@ public final class PoundCfgReader {
   /** Maximum nesting depth of {@code Include} directives, as in Pound ({@code MAX_FIN}). */
   private static final int MAX_DEPTH = 99;
 
-  private final Deque<Source> sources = new ArrayDeque<>();
+  private final Deque<ConfigFileCursor> sources = new ArrayDeque<>();
   private String name = "";
 
   /** The lines of a configuration file and the current read position. */
-  private static final class Source {
+  private static final class ConfigFileCursor {
     final Path file;
     final List<String> lines;
     int next;
 
-    Source(Path file) throws PoundCfgException {
+    ConfigFileCursor(Path file) throws PoundCfgException {
       this.file = file;
       try {
         this.lines = Files.readAllLines(file, StandardCharsets.ISO_8859_1);
@@ -68,7 +68,7 @@ public final class PoundCfgReader {
    */
   public static Farm read(Path file) throws PoundCfgException {
     PoundCfgReader reader = new PoundCfgReader();
-    reader.sources.push(new Source(file));
+    reader.sources.push(new ConfigFileCursor(file));
     Farm farm = reader.parseFarm();
     if (farm.name().isEmpty()) {
       throw new PoundCfgException(file + ": the file has no Name directive");
@@ -206,7 +206,7 @@ public final class PoundCfgReader {
   /** Returns the next directive, following includes, or null at the end of the top-level file. */
   private @Nullable Directive nextDirective() throws PoundCfgException {
     while (true) {
-      Source source = sources.peek();
+      ConfigFileCursor source = sources.peek();
       if (source == null) {
         return null;
       }
@@ -230,7 +230,7 @@ public final class PoundCfgReader {
       if (sources.size() == MAX_DEPTH) {
         throw new PoundCfgException(where + ": Include directives are nested too deeply");
       }
-      sources.push(new Source(Path.of(line.value)));
+      sources.push(new ConfigFileCursor(Path.of(line.value)));
     }
   }
 

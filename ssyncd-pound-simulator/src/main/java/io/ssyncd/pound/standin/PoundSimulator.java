@@ -27,9 +27,9 @@ import java.util.function.LongSupplier;
 public final class PoundSimulator implements Closeable {
   private final Farm farm;
   private final Path socket;
-  private final Options options;
+  private final SimulatorOptions options;
   private final CompletableFuture<String> crashReason = new CompletableFuture<>();
-  private volatile Worker worker;
+  private volatile SimulatedPoundWorker worker;
 
   /**
    * Settings of the simulator.
@@ -41,28 +41,28 @@ public final class PoundSimulator implements Closeable {
    * @param simulateWriteCost whether to imitate Pound's cost of 0.1 to 0.2 ms per session write,
    *     which comes from moving its 6.5 MB receive buffer
    */
-  public record Options(
+  public record SimulatorOptions(
       Duration sweepInterval, LongSupplier clock, long seed, boolean simulateWriteCost) {
     /**
      * Uses Pound's expiry interval ({@code EXPIRE_TO}) and the system clock, and does not imitate
      * Pound's slow writes.
      */
-    public static final Options DEFAULT =
-        new Options(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);
+    public static final SimulatorOptions DEFAULT =
+        new SimulatorOptions(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);
 
     /** Creates options that do not imitate Pound's slow session writes. */
-    public Options(Duration sweepInterval, LongSupplier clock, long seed) {
+    public SimulatorOptions(Duration sweepInterval, LongSupplier clock, long seed) {
       this(sweepInterval, clock, seed, false);
     }
 
     /** Returns a copy with a different interval for deleting expired sessions. */
-    public Options withSweepInterval(Duration interval) {
-      return new Options(interval, clock, seed, simulateWriteCost);
+    public SimulatorOptions withSweepInterval(Duration interval) {
+      return new SimulatorOptions(interval, clock, seed, simulateWriteCost);
     }
 
     /** Returns a copy with a different clock. */
-    public Options withClock(LongSupplier unixSeconds) {
-      return new Options(sweepInterval, unixSeconds, seed, simulateWriteCost);
+    public SimulatorOptions withClock(LongSupplier unixSeconds) {
+      return new SimulatorOptions(sweepInterval, unixSeconds, seed, simulateWriteCost);
     }
   }
 
@@ -90,7 +90,7 @@ public final class PoundSimulator implements Closeable {
       long dropped,
       long ignored) {}
 
-  private PoundSimulator(Farm farm, Path directory, Options options) throws IOException {
+  private PoundSimulator(Farm farm, Path directory, SimulatorOptions options) throws IOException {
     this.farm = farm;
     this.socket = directory.resolve("ssync_" + farm.name() + ".socket");
     this.options = options;
@@ -106,7 +106,7 @@ public final class PoundSimulator implements Closeable {
    * @throws IllegalArgumentException if the farm name is empty, or has 27 bytes or more, which
    *     corrupts Pound's memory
    */
-  public static PoundSimulator start(Farm farm, Path directory, Options options)
+  public static PoundSimulator start(Farm farm, Path directory, SimulatorOptions options)
       throws IOException {
     int length = farm.name().getBytes(StandardCharsets.UTF_8).length;
     if (length == 0 || length >= Farm.FATAL_NAME_BYTES) {
@@ -116,8 +116,8 @@ public final class PoundSimulator implements Closeable {
     return new PoundSimulator(farm, directory, options);
   }
 
-  private Worker openWorker() throws IOException {
-    return Worker.open(
+  private SimulatedPoundWorker openWorker() throws IOException {
+    return SimulatedPoundWorker.open(
         farm, socket, options, new SplittableRandom(options.seed()), crashReason::complete);
   }
 
@@ -155,7 +155,7 @@ public final class PoundSimulator implements Closeable {
 
   /** Refreshes an existing session. Returns false if the key has no session. */
   public boolean touch(int listener, int service, byte[] key) {
-    return requireService(listener, service).touch(key);
+    return requireService(listener, service).refreshSession(key);
   }
 
   /** Simulates a response from the service's Emergency backend that carries a session key. */
@@ -211,7 +211,7 @@ public final class PoundSimulator implements Closeable {
    */
   public void generateTraffic(int count, String prefix) {
     new SimulatorTrafficGenerator(requireLiveWorker().tables(), prefix, Integer.MAX_VALUE)
-        .run(count);
+        .generateRequests(count);
   }
 
   /**
@@ -281,7 +281,7 @@ public final class PoundSimulator implements Closeable {
     worker.close();
   }
 
-  private Worker requireLiveWorker() {
+  private SimulatedPoundWorker requireLiveWorker() {
     if (crashReason.isDone()) {
       throw new IllegalStateException("dead: " + crashReason.join());
     }

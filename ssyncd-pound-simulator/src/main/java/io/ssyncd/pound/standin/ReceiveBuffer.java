@@ -59,7 +59,7 @@ final class ReceiveBuffer {
     }
     if (end + count > bytes.length) {
       byte[] target =
-          end - start + count > bytes.length ? allocateLarger(end - start + count) : bytes;
+          end - start + count > bytes.length ? allocateLargerBuffer(end - start + count) : bytes;
       System.arraycopy(bytes, start, target, 0, end - start);
       bytes = target;
       end -= start;
@@ -69,7 +69,7 @@ final class ReceiveBuffer {
     end += count;
   }
 
-  private byte[] allocateLarger(int needed) {
+  private byte[] allocateLargerBuffer(int needed) {
     return new byte[Math.max(2 * bytes.length, needed)];
   }
 
@@ -85,10 +85,11 @@ final class ReceiveBuffer {
     if (available == 0 || available < declaredLength()) {
       return null;
     }
-    Reader in = new Reader(start + ACTION_OFFSET);
+    FrameFieldReader in = new FrameFieldReader(start + ACTION_OFFSET);
     int action = in.readUnsignedByte();
     in.skip(in.readUnsignedByte());
-    Request request = action == Request.SYNC_REQUEST ? syncRequest() : in.readSessionFields(action);
+    Request request =
+        action == Request.SYNC_REQUEST ? createDumpRequest() : in.readSessionFields(action);
     int used = in.at - start;
     if (used > available) {
       throw new PoundCrashException(
@@ -112,7 +113,7 @@ final class ReceiveBuffer {
     return request;
   }
 
-  private static Request syncRequest() {
+  private static Request createDumpRequest() {
     return new Request(Request.SYNC_REQUEST, 0, 0, 0, null, false, 0);
   }
 
@@ -126,10 +127,10 @@ final class ReceiveBuffer {
   }
 
   /** Reads the fields of a frame. Bytes that have not arrived read as zeros. */
-  private final class Reader {
+  private final class FrameFieldReader {
     int at;
 
-    Reader(int at) {
+    FrameFieldReader(int at) {
       this.at = at;
     }
 
@@ -179,7 +180,7 @@ final class ReceiveBuffer {
   }
 
   private static byte[] readAsCString(byte[] field, int contentSize) {
-    byte[] text = ServiceTable.untilNul(field);
+    byte[] text = ServiceTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
     return ended || !fillsMallocBlock(field.length) ? text : appendHeapGarbage(text, contentSize);
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.pound.standin;
 
-import io.ssyncd.pound.standin.SessionHash.Entry;
+import io.ssyncd.pound.standin.SessionHash.SessionEntry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -77,7 +77,8 @@ final class ServiceTable {
     if (key.length == 0) {
       return false;
     }
-    Entry entry = new Entry(key, backend, lastAccess == 0 ? clock.getAsLong() : lastAccess);
+    SessionEntry entry =
+        new SessionEntry(key, backend, lastAccess == 0 ? clock.getAsLong() : lastAccess);
     sendEvent(SimulatorEventSender.ADD, entry);
     sessions.put(entry);
     size = sessions.size();
@@ -92,7 +93,7 @@ final class ServiceTable {
   synchronized int simulateClientRequest(byte[] requestKey) {
     byte[] key = truncateKey(requestKey);
     boolean sticky = config.type() != SimulatorSessionType.NONE && config.ttlSeconds() >= 0;
-    Entry entry = sticky ? updateLastAccess(key) : null;
+    SessionEntry entry = sticky ? updateLastAccess(key) : null;
     if (entry != null) {
       return backendIndex(entry);
     }
@@ -118,12 +119,12 @@ final class ServiceTable {
   }
 
   /** Refreshes an existing session. Returns false if the key has no session. */
-  synchronized boolean touch(byte[] key) {
+  synchronized boolean refreshSession(byte[] key) {
     return updateLastAccess(truncateKey(key)) != null;
   }
 
-  private @Nullable Entry updateLastAccess(byte[] key) {
-    Entry entry = sessions.find(key);
+  private @Nullable SessionEntry updateLastAccess(byte[] key) {
+    SessionEntry entry = sessions.find(key);
     if (entry == null) {
       return null;
     }
@@ -156,7 +157,7 @@ final class ServiceTable {
   }
 
   synchronized boolean delete(byte[] key) {
-    Entry entry = sessions.remove(key);
+    SessionEntry entry = sessions.remove(key);
     if (entry == null) {
       return false;
     }
@@ -166,7 +167,7 @@ final class ServiceTable {
 
   /** Deletes a backend's sessions and returns their number. */
   synchronized int deleteSessionsOfBackend(int backend) {
-    return deleteAll(entry -> entry.backend == backend);
+    return deleteMatchingSessions(entry -> entry.backend == backend);
   }
 
   /** Marks a backend dead, deletes its sessions and returns their number. */
@@ -187,15 +188,15 @@ final class ServiceTable {
   }
 
   /** Deletes the sessions that have been idle for longer than the TTL, and returns their number. */
-  synchronized int expire() {
+  synchronized int deleteExpiredSessions() {
     if (config.type() == SimulatorSessionType.NONE) {
       return 0;
     }
     long limit = clock.getAsLong() - config.ttlSeconds();
-    return deleteAll(entry -> entry.lastAccess < limit);
+    return deleteMatchingSessions(entry -> entry.lastAccess < limit);
   }
 
-  private int deleteAll(Predicate<Entry> which) {
+  private int deleteMatchingSessions(Predicate<SessionEntry> which) {
     int before = sessions.size();
     sessions.forEachWithoutShrinking(
         entry -> {
@@ -206,7 +207,7 @@ final class ServiceTable {
     return before - sessions.size();
   }
 
-  private void onSessionDeleted(Entry entry) {
+  private void onSessionDeleted(SessionEntry entry) {
     size = sessions.size();
     sendEvent(SimulatorEventSender.DELETE, entry);
   }
@@ -222,16 +223,16 @@ final class ServiceTable {
     return all;
   }
 
-  private void sendEvent(int action, Entry e) {
+  private void sendEvent(int action, SessionEntry e) {
     eventSender.sendEvent(
         action, listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess);
   }
 
-  private static int backendIndex(Entry entry) {
+  private static int backendIndex(SessionEntry entry) {
     return Math.max(0, entry.backend);
   }
 
-  private String backendAddress(Entry entry) {
+  private String backendAddress(SessionEntry entry) {
     Farm.Backend emergency = config.emergency();
     return entry.backend == EMERGENCY && emergency != null
         ? emergency.content()
@@ -240,12 +241,12 @@ final class ServiceTable {
 
   /** Truncates a key at the first NUL and to 127 bytes, as Pound does for HTTP requests. */
   static byte[] truncateKey(byte[] key) {
-    byte[] text = untilNul(key);
+    byte[] text = truncateAtFirstNul(key);
     return text.length <= MAX_REQUEST_KEY_BYTES ? text : Arrays.copyOf(text, MAX_REQUEST_KEY_BYTES);
   }
 
   /** Returns the bytes before the first NUL. */
-  static byte[] untilNul(byte[] bytes) {
+  static byte[] truncateAtFirstNul(byte[] bytes) {
     for (int i = 0; i < bytes.length; i++) {
       if (bytes[i] == 0) {
         return Arrays.copyOf(bytes, i);

@@ -28,14 +28,14 @@ final class SessionHash {
   private static final int MERGE_LOAD = LOAD_UNIT;
 
   /** One session in a bucket's linked list. */
-  static final class Entry {
+  static final class SessionEntry {
     final byte[] key;
     private final long hash;
     int backend;
     long lastAccess;
-    private @Nullable Entry next;
+    private @Nullable SessionEntry next;
 
-    Entry(byte[] key, int backend, long lastAccess) {
+    SessionEntry(byte[] key, int backend, long lastAccess) {
       this.key = key;
       this.hash = hash(key);
       this.backend = backend;
@@ -47,7 +47,7 @@ final class SessionHash {
     }
   }
 
-  private @Nullable Entry[] buckets = new @Nullable Entry[MIN_BUCKETS];
+  private @Nullable SessionEntry[] buckets = new @Nullable SessionEntry[MIN_BUCKETS];
   private int inUse = MIN_BUCKETS / 2;
 
   /**
@@ -74,9 +74,9 @@ final class SessionHash {
     return size;
   }
 
-  @Nullable Entry find(byte[] key) {
+  @Nullable SessionEntry find(byte[] key) {
     long hash = hash(key);
-    for (Entry e = buckets[bucketOf(hash)]; e != null; e = e.next) {
+    for (SessionEntry e = buckets[bucketOf(hash)]; e != null; e = e.next) {
       if (e.hasKey(key, hash)) {
         return e;
       }
@@ -88,13 +88,13 @@ final class SessionHash {
    * Adds the entry, or updates the entry with the same key. Returns true if the key already
    * existed.
    */
-  boolean put(Entry entry) {
+  boolean put(SessionEntry entry) {
     if (loadFactor() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
-    Entry last = null;
-    for (Entry e = buckets[bucket]; e != null; e = e.next) {
+    SessionEntry last = null;
+    for (SessionEntry e = buckets[bucket]; e != null; e = e.next) {
       if (e.hasKey(entry.key, entry.hash)) {
         e.backend = entry.backend;
         e.lastAccess = entry.lastAccess;
@@ -112,11 +112,11 @@ final class SessionHash {
   }
 
   /** Removes and returns the key's entry, or returns null if there is none. */
-  @Nullable Entry remove(byte[] key) {
+  @Nullable SessionEntry remove(byte[] key) {
     long hash = hash(key);
     int bucket = bucketOf(hash);
-    Entry before = null;
-    for (Entry e = buckets[bucket]; e != null; before = e, e = e.next) {
+    SessionEntry before = null;
+    for (SessionEntry e = buckets[bucket]; e != null; before = e, e = e.next) {
       if (e.hasKey(key, hash)) {
         if (before == null) {
           buckets[bucket] = e.next;
@@ -136,11 +136,11 @@ final class SessionHash {
   /**
    * Visits every entry in Pound's dump order. The action may remove the entry that it is visiting.
    */
-  void forEach(Consumer<Entry> action) {
+  void forEach(Consumer<SessionEntry> action) {
     for (int i = inUse - 1; i >= 0; i--) {
-      Entry e = buckets[i];
+      SessionEntry e = buckets[i];
       while (e != null) {
-        Entry next = e.next;
+        SessionEntry next = e.next;
         action.accept(e);
         e = next;
       }
@@ -151,7 +151,7 @@ final class SessionHash {
    * Visits every entry like {@link #forEach}, but suspends the merging of buckets unless the table
    * is almost empty. The action can therefore remove many entries safely.
    */
-  void forEachWithoutShrinking(Consumer<Entry> action) {
+  void forEachWithoutShrinking(Consumer<SessionEntry> action) {
     mergeLoad = 0;
     try {
       forEach(action);
@@ -176,11 +176,11 @@ final class SessionHash {
     if (to >= buckets.length) {
       buckets = Arrays.copyOf(buckets, 2 * buckets.length);
     }
-    Entry stay = null;
-    Entry stayLast = null;
-    Entry moved = null;
-    for (Entry e = buckets[from]; e != null; ) {
-      Entry next = e.next;
+    SessionEntry stay = null;
+    SessionEntry stayLast = null;
+    SessionEntry moved = null;
+    for (SessionEntry e = buckets[from]; e != null; ) {
+      SessionEntry next = e.next;
       if (e.hash % wide == from) {
         e.next = null;
         if (stayLast == null) {
@@ -214,9 +214,9 @@ final class SessionHash {
     }
     split--;
     int from = level + split;
-    Entry tail = buckets[from];
+    SessionEntry tail = buckets[from];
     buckets[from] = null;
-    Entry e = buckets[split];
+    SessionEntry e = buckets[split];
     if (e == null) {
       buckets[split] = tail;
     } else {

@@ -39,9 +39,9 @@ final class SimulatorTrafficGenerator {
     this.distinct = distinct;
   }
 
-  void run(int count) {
+  void generateRequests(int count) {
     for (int i = 0; i < count; i++) {
-      request(i);
+      simulateNthRequest(i);
     }
   }
 
@@ -69,7 +69,7 @@ final class SimulatorTrafficGenerator {
           LockSupport.parkNanos(SLEEP_NANOS);
         }
         for (; made < due && !done.isDone(); made++) {
-          request(made);
+          simulateNthRequest(made);
         }
       }
       done.complete(made);
@@ -78,7 +78,7 @@ final class SimulatorTrafficGenerator {
     }
   }
 
-  private void request(long number) {
+  private void simulateNthRequest(long number) {
     long key = number % distinct;
     ServiceTable service = services.get((int) (key % services.size()));
     service.simulateClientRequest((prefix + key).getBytes(StandardCharsets.ISO_8859_1));

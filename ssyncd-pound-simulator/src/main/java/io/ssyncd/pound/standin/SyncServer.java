@@ -121,7 +121,7 @@ final class SyncServer implements Closeable {
     } catch (IOException | RuntimeException e) {
       reason = "the receiving thread failed: " + e;
     }
-    reason = closeAll(reason);
+    reason = closeConnectionsAndSocket(reason);
     if (reason != null) {
       onCrash.accept(reason);
     }
@@ -131,7 +131,7 @@ final class SyncServer implements Closeable {
    * Closes all connections and the socket. Returns the crash reason, or null after a clean
    * shutdown.
    */
-  private @Nullable String closeAll(@Nullable String reason) {
+  private @Nullable String closeConnectionsAndSocket(@Nullable String reason) {
     try {
       for (SelectionKey key : selector.keys()) {
         key.channel().close();
@@ -144,7 +144,7 @@ final class SyncServer implements Closeable {
   }
 
   private void handleReadyKey(SelectionKey key) {
-    awaitResume();
+    waitWhileStalled();
     if (closed || !key.isValid()) {
       return;
     }
@@ -152,7 +152,7 @@ final class SyncServer implements Closeable {
       if (key.isAcceptable()) {
         accept();
       } else {
-        receive((SocketChannel) key.channel());
+        readAndHandleRequests((SocketChannel) key.channel());
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -161,7 +161,7 @@ final class SyncServer implements Closeable {
     }
   }
 
-  private void awaitResume() {
+  private void waitWhileStalled() {
     stallLock.lock();
     try {
       while (stalled && !closed) {
@@ -181,7 +181,8 @@ final class SyncServer implements Closeable {
     }
   }
 
-  private void receive(SocketChannel connection) throws IOException, PoundCrashException {
+  private void readAndHandleRequests(SocketChannel connection)
+      throws IOException, PoundCrashException {
     received.clear();
     if (!readAvailable(connection)) {
       stream.onConnectionClosed();
@@ -194,7 +195,7 @@ final class SyncServer implements Closeable {
       if (handler.writeCount() >= stallAt) {
         stallAt = Long.MAX_VALUE;
         setStalled(true);
-        awaitResume();
+        waitWhileStalled();
       }
       handler.handle(r);
     }

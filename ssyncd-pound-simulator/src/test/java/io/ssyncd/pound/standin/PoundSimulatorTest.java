@@ -30,7 +30,7 @@ class PoundSimulatorTest {
     return PoundSimulator.start(
         farm,
         directory,
-        PoundSimulator.Options.DEFAULT.withClock(clock).withSweepInterval(Duration.ZERO));
+        PoundSimulator.SimulatorOptions.DEFAULT.withClock(clock).withSweepInterval(Duration.ZERO));
   }
 
   private static Farm farm(String name, Farm.Service... services) {
@@ -139,7 +139,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void sessionsExpireAtTheSweepAfterTheirTtl() throws IOException {
+  void idleSessionsAreDeletedByFirstExpiryRunAfterTtl() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 1)))) {
       clock.set(1_000);
       pound.request(0, 0, key("old"));
@@ -154,8 +154,10 @@ class PoundSimulatorTest {
 
   @Test
   void expirySweepRunsPeriodically() throws IOException {
-    PoundSimulator.Options often =
-        PoundSimulator.Options.DEFAULT.withClock(clock).withSweepInterval(Duration.ofMillis(20));
+    PoundSimulator.SimulatorOptions often =
+        PoundSimulator.SimulatorOptions.DEFAULT
+            .withClock(clock)
+            .withSweepInterval(Duration.ofMillis(20));
     try (PoundSimulator pound =
         PoundSimulator.start(farm("f1", service(60, 1)), directory, often)) {
       pound.request(0, 0, key("a"));
@@ -166,7 +168,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void withoutSessionBlockOrWithNegativeTtlRequestsMakeNoSessions() throws IOException {
+  void serviceCreatesNoSessionsWhenStickinessIsOffOrTtlIsNegative() throws IOException {
     Farm.Service none = new Farm.Service("n", SimulatorSessionType.NONE, "", 0, List.of(BACKEND));
     try (PoundSimulator pound = start(farm("f1", none, service(-1, 1)))) {
       pound.request(0, 0, key("a"));
@@ -230,7 +232,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void sessionsOfTheEmergencyBackendHaveIndexZeroAndItsAddress() throws IOException {
+  void emergencyBackendSessionsReportBackendIndexZeroAndEmergencyAddress() throws IOException {
     Farm.Service service =
         new Farm.Service(
             "s",

@@ -70,7 +70,7 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void reassemblesSplitFrameWithCorrectShortLength() throws PoundCrashException {
+  void reassemblesSplitFrameWhenItsSmallLengthFieldIsCorrect() throws PoundCrashException {
     assertThat(appendAndParse(Arrays.copyOf(WRITE, 30))).isEmpty();
 
     assertThat(appendAndParse(Arrays.copyOfRange(WRITE, 30, WRITE.length))).hasSize(1);
@@ -98,20 +98,20 @@ class ReceiveBufferTest {
   }
 
   @Test
-  void acceptsCompleteFrameWithUnderstatedLength() throws PoundCrashException {
+  void acceptsCompleteFrameWhenLengthFieldIsTooSmall() throws PoundCrashException {
     assertThat(appendAndParse(withByte(WRITE, 3, 0))).hasSize(1);
     assertThat(appendAndParse(withByte(WRITE, 3, 5))).hasSize(1);
     assertThat(appendAndParse(withByte(WRITE, 3, 0xff))).hasSize(1);
   }
 
   @Test
-  void overstatedLengthWaitsForMoreBytes() throws PoundCrashException {
+  void parserWaitsForMoreBytesWhenLengthFieldIsTooLarge() throws PoundCrashException {
     assertThat(appendAndParse(withByte(WRITE, 3, 50))).isEmpty();
     assertThat(appendAndParse(SYNC)).extracting(Request::action).containsExactly(5, 1);
   }
 
   @Test
-  void plainTextInputWaitsForMoreBytes() throws PoundCrashException {
+  void parserWaitsForMoreBytesWhenInputIsPlainText() throws PoundCrashException {
     assertThat(
             appendAndParse(
                 "GET / HTTP/1.1\r\n\r\n".getBytes(java.nio.charset.StandardCharsets.US_ASCII)))

@@ -2,7 +2,7 @@ package io.ssyncd.pound.standin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.pound.standin.SessionHash.Entry;
+import io.ssyncd.pound.standin.SessionHash.SessionEntry;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,7 +27,7 @@ class SessionHashTest {
   }
 
   @Test
-  void highBytesAreSignExtended() {
+  void hashFunctionTreatsKeyBytesAsSigned() {
     assertThat(SessionHash.hash(bytes(""))).isEqualTo(0x811c9dc5L);
     assertThat(SessionHash.hash(bytes("\u00ff")))
         .isEqualTo((0x811c9dc5L ^ 0xffffffffL) * 16777619 & 0xffffffffL);
@@ -37,7 +37,7 @@ class SessionHashTest {
   void iteratesInSameOrderAsRealPound() {
     SessionHash hash = new SessionHash();
     for (int i = 0; i < 60; i++) {
-      hash.put(new Entry(bytes("key-" + i), 0, 1));
+      hash.put(new SessionEntry(bytes("key-" + i), 0, 1));
     }
     for (int i = 0; i < 45; i++) {
       hash.remove(bytes("key-" + i));
@@ -53,15 +53,15 @@ class SessionHashTest {
   @Test
   void putOfExistingKeyReplacesValueAndKeepsOrder() {
     SessionHash hash = new SessionHash();
-    hash.put(new Entry(bytes("a"), 0, 1));
-    hash.put(new Entry(bytes("b"), 0, 1));
+    hash.put(new SessionEntry(bytes("a"), 0, 1));
+    hash.put(new SessionEntry(bytes("b"), 0, 1));
     List<String> before = order(hash);
 
-    assertThat(hash.put(new Entry(bytes("a"), 1, 2))).isTrue();
+    assertThat(hash.put(new SessionEntry(bytes("a"), 1, 2))).isTrue();
 
     assertThat(order(hash)).isEqualTo(before);
     assertThat(hash.size()).isEqualTo(2);
-    Entry entry = hash.find(bytes("a"));
+    SessionEntry entry = hash.find(bytes("a"));
     assertThat(entry).isNotNull();
     assertThat(entry.backend).isEqualTo(1);
     assertThat(entry.lastAccess).isEqualTo(2);
@@ -77,7 +77,7 @@ class SessionHashTest {
       boolean growing = step / 15_000 % 2 == 0;
       String key = "k" + random.nextInt(6_000);
       if (random.nextInt(10) < (growing ? 8 : 2)) {
-        assertThat(hash.put(new Entry(bytes(key), 0, step))).isEqualTo(map.containsKey(key));
+        assertThat(hash.put(new SessionEntry(bytes(key), 0, step))).isEqualTo(map.containsKey(key));
         map.put(key, (long) step);
       } else {
         assertThat(hash.remove(bytes(key)) != null).isEqualTo(map.remove(key) != null);
@@ -110,16 +110,16 @@ class SessionHashTest {
   }
 
   @Test
-  void sweepCanRemoveAllEntries() {
+  void allEntriesCanBeRemovedDuringIteration() {
     SessionHash hash = new SessionHash();
     for (int i = 0; i < 5_000; i++) {
-      hash.put(new Entry(bytes("key-" + i), 0, 1));
+      hash.put(new SessionEntry(bytes("key-" + i), 0, 1));
     }
     hash.forEachWithoutShrinking(e -> hash.remove(e.key));
 
     assertThat(hash.size()).isZero();
     assertThat(order(hash)).isEmpty();
-    hash.put(new Entry(bytes("again"), 0, 1));
+    hash.put(new SessionEntry(bytes("again"), 0, 1));
     assertThat(order(hash)).containsExactly("again");
   }
 }

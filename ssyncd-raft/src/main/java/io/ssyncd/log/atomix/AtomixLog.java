@@ -23,7 +23,7 @@ import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
-import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -70,7 +70,7 @@ public final class AtomixLog implements ReplicatedLog {
 
   /** Creates a log with custom tuning. */
   public AtomixLog(LogConfig config, AtomixTuning tuning) {
-    this(config, tuning, PartitionFilter.ALLOW_ALL, createDisk(config));
+    this(config, tuning, PartitionFilter.ALLOW_ALL, createFsyncTargetIfEnabled(config));
   }
 
   /** Creates a log in which a test can inject network and disk faults. */
@@ -85,9 +85,9 @@ public final class AtomixLog implements ReplicatedLog {
     this.disk = disk;
   }
 
-  private static LogSyncer.@Nullable Disk createDisk(LogConfig config) {
+  private static LogSyncer.@Nullable Disk createFsyncTargetIfEnabled(LogConfig config) {
     return config.durability() == Durability.FSYNC
-        ? new SegmentDisk(config.directory(), LogFiles.PREFIX)
+        ? new SegmentFileSyncer(config.directory(), LogFiles.PREFIX)
         : null;
   }
 
@@ -222,7 +222,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
     return changeMembership(
-        () -> new MemberListChange.Put(name, address),
+        () -> new MemberListChange.AddOrUpdate(name, address),
         LocalRaftMember::changeMembershipWithoutForce);
   }
 

@@ -108,7 +108,7 @@ final class ClusterBootstrap {
       var unused =
           transport
               .sendRequest(other, SUBJECT, NONE, RESPONSE_TIMEOUT)
-              .whenCompleteAsync((bytes, error) -> onResponse(other, bytes), thread);
+              .whenCompleteAsync((bytes, error) -> onClusterInfoResponse(other, bytes), thread);
     }
     var unused =
         thread.schedule(this::pollMembers, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
@@ -125,7 +125,7 @@ final class ClusterBootstrap {
     return others;
   }
 
-  private void onResponse(String other, byte @Nullable [] bytes) {
+  private void onClusterInfoResponse(String other, byte @Nullable [] bytes) {
     if (joined) {
       return;
     }

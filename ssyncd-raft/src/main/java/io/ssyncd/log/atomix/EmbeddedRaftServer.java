@@ -11,7 +11,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftView;
@@ -20,9 +20,9 @@ import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.codec.WireFormat;
-import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CheckQuorum;
-import io.ssyncd.log.atomix.guard.CommitCheck;
+import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
@@ -33,15 +33,15 @@ import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
-import io.ssyncd.log.atomix.server.JoinState;
+import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTakeover;
 import io.ssyncd.log.atomix.server.MemberChangeValidator;
+import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
-import io.ssyncd.log.atomix.server.Reconfiguration;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.GuardedLogWriter;
-import io.ssyncd.log.atomix.storage.LeaderLogReader;
+import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import java.io.IOException;
@@ -74,13 +74,13 @@ final class EmbeddedRaftServer {
   private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
 
   private final ServerContext context;
-  private final Ledgers ledgers;
-  private final GuardedLogWriter.WriteCollaborators guards;
+  private final VoteAndAckFiles ledgers;
+  private final GuardedLogWriter.Dependencies guards;
   private final ServerThread thread;
   private final SnapshotTaker snapshots;
-  private final JoinState joinState;
+  private final ClusterJoiner joinState;
   private final ElectionEligibility eligibility;
-  private final Reconfiguration reconfiguration;
+  private final RaftConfigurationReconciler reconfiguration;
   private final MemberChangeValidator changeValidator;
   private final Consumer<RaftView> onViewChanged;
   private final String name;
@@ -108,11 +108,11 @@ final class EmbeddedRaftServer {
   record Dependencies(
       Transport transport,
       StateMachineServiceType type,
-      LocalServer local,
+      LocalRaftRequestHandlers local,
       Membership membership,
       LastContactTracker lastContact,
-      Ledgers ledgers,
-      GuardedLogWriter.WriteCollaborators guards,
+      VoteAndAckFiles ledgers,
+      GuardedLogWriter.Dependencies guards,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
       Consumer<RaftView> onViewChanged) {}
@@ -162,7 +162,7 @@ final class EmbeddedRaftServer {
     thread = new ServerThread(context);
     ConfigurationTracker configurations = new ConfigurationTracker(config, context);
     CommitIndexNotifier commitNotifier =
-        new CommitIndexNotifier(context, protocol::sendUntrackedAppend);
+        new CommitIndexNotifier(context, protocol::sendAppendBypassingAtomix);
     eligibility =
         new ElectionEligibility(
             context,
@@ -174,10 +174,10 @@ final class EmbeddedRaftServer {
     protocol.setEligibility(eligibility);
     context.setCommitListener(commitNotifier::onCommit);
     joinState =
-        new JoinState(
+        new ClusterJoiner(
             context, thread, configurations, lostLog, eligibility, membership, this::refreshView);
     reconfiguration =
-        new Reconfiguration(
+        new RaftConfigurationReconciler(
             config,
             context,
             membership,
@@ -204,9 +204,10 @@ final class EmbeddedRaftServer {
             dependencies.isReachable(),
             () ->
                 eligibility.mayStandForElection()
-                    && dependencies.transport().membershipRejection() == null);
-    CommitCheck commits =
-        new CommitCheck(context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
+                    && dependencies.transport().notAMemberRejectionMessage() == null);
+    CommitIndexAdvancer commits =
+        new CommitIndexAdvancer(
+            context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
     CheckQuorum quorum =
         new CheckQuorum(
             context,
@@ -224,9 +225,9 @@ final class EmbeddedRaftServer {
             .add("update the log readers", readers::closeReplacedReaders)
             .add(
                 "advance the leader's log reader",
-                () -> LeaderLogReader.advanceTowardsLogEnd(context))
-            .add("take snapshots", snapshots::tick)
-            .add("apply membership changes", reconfiguration::tick)
+                () -> IdleLogReaderAdvancer.advanceTowardsLogEnd(context))
+            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
+            .add("apply membership changes", reconfiguration::startNextStepIfIdleLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncDisabled);
   }
 
@@ -254,7 +255,7 @@ final class EmbeddedRaftServer {
         timeout);
   }
 
-  JoinState joinState() {
+  ClusterJoiner joinState() {
     return joinState;
   }
 
@@ -297,7 +298,7 @@ final class EmbeddedRaftServer {
 
   private void storeAcknowledgedIndexIfFsyncDisabled() {
     try {
-      guards.ledger().recordIfSyncDisabled();
+      guards.ledger().recordAcknowledgedIndexIfFsyncDisabled();
     } catch (IOException e) {
       throw guards.halt().halt("cannot record the last acknowledged log entry on disk: " + e, e);
     }

@@ -59,14 +59,14 @@ final class FirstPeerAutoJoin implements JoinService {
     this.config = config;
     this.membership = membership;
     this.proposeChange = proposeChange;
-    this.firstPeerFile = firstPeerFile(config);
+    this.firstPeerFile = autoAddedPeerNameFile(config);
   }
 
   /**
    * Returns the file that stores the name of the first host that asked to join this cluster and was
    * added without an operator.
    */
-  static ChecksummedFile firstPeerFile(LogConfig config) {
+  static ChecksummedFile autoAddedPeerNameFile(LogConfig config) {
     return new ChecksummedFile(config.directory(), "first-comer", 255);
   }
 
@@ -151,7 +151,8 @@ final class FirstPeerAutoJoin implements JoinService {
         address.text());
     var unused =
         replaceWildcardAddress(localAddress)
-            .thenCompose(done -> proposeChange.apply(new MemberListChange.Put(name, address)))
+            .thenCompose(
+                done -> proposeChange.apply(new MemberListChange.AddOrUpdate(name, address)))
             .whenComplete((done, error) -> onAddCompleted(name, error));
   }
 
@@ -182,7 +183,7 @@ final class FirstPeerAutoJoin implements JoinService {
       return CompletableFuture.completedFuture(null);
     }
     return proposeChange.apply(
-        new MemberListChange.Put(
+        new MemberListChange.AddOrUpdate(
             config.member(),
             new MemberAddress(
                 localAddress.getHostAddress(), ownAddress.port(), ownAddress.witness())));

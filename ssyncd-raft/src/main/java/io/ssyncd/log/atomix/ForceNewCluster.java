@@ -8,10 +8,10 @@ import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
-import io.ssyncd.log.atomix.codec.RaftTypes;
+import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.roster.LostLogGuard;
 import io.ssyncd.log.atomix.roster.MemberList;
-import io.ssyncd.log.atomix.storage.ConfigurationFile;
+import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import java.io.UncheckedIOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -48,14 +48,14 @@ final class ForceNewCluster {
       byte[] storedRoster = members.read();
       MemberList before =
           storedRoster == null ? MemberList.fromConfig(config) : MemberList.decode(storedRoster);
-      ChecksummedFile copy = ConfigurationFile.backupFile(config.directory());
+      ChecksummedFile copy = RaftConfigurationFile.backupFile(config.directory());
       byte[] storedConfiguration = copy.read();
       if (storedConfiguration == null) {
         // No Raft configuration is stored, so this member never belonged to a cluster and has no
         // membership to rewrite.
         return;
       }
-      Serializer serializer = Serializer.using(RaftTypes.STORAGE);
+      Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
       // Log replay ignores membership changes at or below the member list's index. Choose an index
       // that covers all existing changes, so that none of them can overwrite the new single-member
@@ -71,7 +71,7 @@ final class ForceNewCluster {
           serializer.encode(
               new Configuration(
                   index, raft.term(), now.toEpochMilli(), new ArrayList<>(List.of(voter))));
-      ConfigurationFile.overwriteFileAndBackup(config.directory(), singleMemberConfiguration);
+      RaftConfigurationFile.overwriteFileAndBackup(config.directory(), singleMemberConfiguration);
       ChecksummedFile catchUpFile =
           new ChecksummedFile(config.directory(), LostLogGuard.FILE, LostLogGuard.MAX_BYTES);
       boolean wasVoter =
@@ -87,7 +87,7 @@ final class ForceNewCluster {
             config.member());
       }
       catchUpFile.delete();
-      FirstPeerAutoJoin.firstPeerFile(config).delete();
+      FirstPeerAutoJoin.autoAddedPeerNameFile(config).delete();
       log.warn(
           "{} continues as the only member of cluster {} from log entry {}. The previous members"
               + " were {}.",

@@ -12,15 +12,15 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.LogCounters;
 import io.ssyncd.log.atomix.base.RaftView;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.ClientSessionRequests;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
 import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
@@ -37,7 +37,7 @@ import io.ssyncd.log.atomix.storage.AckRecordingDisk;
 import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
 import io.ssyncd.log.atomix.storage.GuardedLogWriter;
 import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
-import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.concurrent.Threads;
@@ -69,7 +69,7 @@ final class LocalRaftMember {
   private final LogConfig config;
   private final AtomixTuning tuning;
   private final Transport transport;
-  private final Ledgers ledgers;
+  private final VoteAndAckFiles ledgers;
   private final ScheduledExecutorService proposalThread;
   private final ScheduledExecutorService syncThread;
   private final ScheduledExecutorService listenerThread;
@@ -108,8 +108,8 @@ final class LocalRaftMember {
       AtomixTuning tuning,
       Transport transport,
       LogSyncer.@Nullable Disk disk,
-      Ledgers ledgers,
-      LogEnd logEnd,
+      VoteAndAckFiles ledgers,
+      LogEndTracker logEnd,
       StateMachine machine,
       LogListener listener) {
     this.config = config;
@@ -131,7 +131,7 @@ final class LocalRaftMember {
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
     StateMachineServiceType type =
         new StateMachineServiceType(new StateMachineAdapter(machine, applied, membership, halt));
-    LocalServer local = new LocalServer();
+    LocalRaftRequestHandlers local = new LocalRaftRequestHandlers();
     diskSpaceMonitor =
         new DiskSpaceMonitor(
             new FreeSpace(config.directory(), tuning.minFreeBytes()),
@@ -161,7 +161,7 @@ final class LocalRaftMember {
                 membership,
                 lastContact,
                 ledgers,
-                new GuardedLogWriter.WriteCollaborators(
+                new GuardedLogWriter.Dependencies(
                     preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
@@ -174,12 +174,12 @@ final class LocalRaftMember {
   }
 
   private void onMembersChanged(MemberList roster) {
-    Map<String, TransportIdentity.Endpoint> endpoints = new HashMap<>();
+    Map<String, TransportIdentity.MemberEndpoint> endpoints = new HashMap<>();
     roster
         .members()
         .forEach(
             (name, at) ->
-                endpoints.put(name, new TransportIdentity.Endpoint(at.host(), at.port())));
+                endpoints.put(name, new TransportIdentity.MemberEndpoint(at.host(), at.port())));
     transport.setMembers(endpoints);
     peers.setMembers(endpoints.keySet());
   }
@@ -243,7 +243,7 @@ final class LocalRaftMember {
     String failure = transport.connectionFailure(member);
     RaftPeer peer = peers.peer(member);
     LogConfig.MemberAddress address = membership.memberList().members().get(member);
-    if (peer == null || address == null || !peer.isOutboundBlocked()) {
+    if (peer == null || address == null || !peer.isOnlyOutboundDirectionBlocked()) {
       return failure;
     }
     return (failure == null ? "the other member does not respond" : failure)
@@ -268,7 +268,7 @@ final class LocalRaftMember {
           + config.self().text()
           + "` on a current member";
     }
-    String refused = transport.membershipRejection();
+    String refused = transport.notAMemberRejectionMessage();
     if (refused == null || raftServer.view().leader() != null) {
       return clusterBootstrap.reasonNotJoinedYet();
     }
@@ -305,7 +305,8 @@ final class LocalRaftMember {
    * not caused by an election timeout.
    */
   private boolean hasRecentLeaderContact(String leader) {
-    Duration window = LeaderStickiness.contactWindow(config.electionTimeout(), config.heartbeat());
+    Duration window =
+        LeaderStickiness.preVoteRejectionPeriod(config.electionTimeout(), config.heartbeat());
     return leader.equals(config.member())
         ? lastContact.hadQuorumContactWithin(raftServer.voters(), leader, config.electionTimeout())
         : lastContact.hadContactWithin(leader, window);
@@ -341,7 +342,7 @@ final class LocalRaftMember {
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.warnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
-    List<String> blocked = peers.membersBlockedInbound();
+    List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
       all.add(
           new LogWarning(

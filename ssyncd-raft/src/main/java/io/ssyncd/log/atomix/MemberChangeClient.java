@@ -167,8 +167,9 @@ final class MemberChangeClient {
     if (successor == null) {
       return CompletableFuture.completedFuture(
           member.members().size() == 1
-              ? MemberChangeResult.refused(leader + " is the last voter and cannot be removed")
-              : MemberChangeResult.unavailable(
+              ? MemberChangeResult.ofInvalidChange(
+                  leader + " is the last voter and cannot be removed")
+              : MemberChangeResult.ofRetryableFailure(
                   leader
                       + " is the leader and cannot be removed, because no other voter is reachable"
                       + " to succeed it"));
@@ -196,7 +197,7 @@ final class MemberChangeClient {
             })
         .exceptionally(
             error ->
-                MemberChangeResult.unavailable(
+                MemberChangeResult.ofRetryableFailure(
                     "the membership change may or may not have been committed: " + error));
   }
 
@@ -223,7 +224,7 @@ final class MemberChangeClient {
                   } else if (System.nanoTime() - deadlineNanos >= 0
                       || member.probeThread.isShutdown()) {
                     applied.complete(
-                        MemberChangeResult.unavailable(
+                        MemberChangeResult.ofRetryableFailure(
                             "the membership change is committed, but the leader has not finished"
                                 + " updating the Raft configuration; the leader will finish without"
                                 + " further action from you"));

@@ -8,11 +8,11 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.net.PartitionFilter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
-import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.tls.CredentialsException;
@@ -64,13 +64,13 @@ final class RaftMemberFactory {
     files.ensureWritableDirectory();
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes());
     requireFreeSpace(space);
-    Ledgers ledgers = Ledgers.open(config.directory());
+    VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
       long last = files.verifyAndRecover(ledgers);
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
         ForceNewCluster.rewriteMembership(config, last);
       }
-      return open(ledgers, new LogEnd(ledgers.acks().term(), last), machine, listener);
+      return open(ledgers, new LogEndTracker(ledgers.acks().term(), last), machine, listener);
     } catch (LogRefusedException | RuntimeException e) {
       ledgers.close();
       throw e;
@@ -95,7 +95,7 @@ final class RaftMemberFactory {
   private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
     try {
       FreeSpace.Measurement measurement = space.measure();
-      if (measurement.state() == FreeSpace.State.BELOW_MINIMUM) {
+      if (measurement.state() == FreeSpace.FreeSpaceLevel.BELOW_MINIMUM) {
         throw new LogRefusedException(
             "Cannot start because "
                 + space.describeFreeAndRequiredSpace(measurement.bytes())
@@ -108,7 +108,7 @@ final class RaftMemberFactory {
   }
 
   private LocalRaftMember open(
-      Ledgers ledgers, LogEnd end, StateMachine machine, LogListener listener)
+      VoteAndAckFiles ledgers, LogEndTracker end, StateMachine machine, LogListener listener)
       throws LogRefusedException {
     Transport transport = startTransport();
     try {
@@ -121,12 +121,13 @@ final class RaftMemberFactory {
   }
 
   private Transport startTransport() throws LogRefusedException {
-    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+    Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
     config
         .members()
         .forEach(
             (name, address) ->
-                members.put(name, new TransportIdentity.Endpoint(address.host(), address.port())));
+                members.put(
+                    name, new TransportIdentity.MemberEndpoint(address.host(), address.port())));
     try {
       TransportIdentity identity =
           new TransportIdentity(config.cluster(), config.member(), members);

@@ -66,7 +66,7 @@ public final class ServerContext extends RaftContext {
       PrimitiveTypeRegistry types,
       ThreadContextFactory threads,
       VoteLedger votes,
-      GuardedLogWriter.WriteCollaborators guards) {
+      GuardedLogWriter.Dependencies guards) {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.halt();
@@ -83,7 +83,7 @@ public final class ServerContext extends RaftContext {
         new SyncedSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
     this.members = new ConfigurationStore(storage);
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
-    highLoadMonitor = new HighLoadMonitor(idle);
+    highLoadMonitor = new AlwaysHighLoadMonitor(idle);
     idle.close();
   }
 
@@ -156,8 +156,8 @@ public final class ServerContext extends RaftContext {
     super.setLastVotedFor(candidate);
   }
 
-  private static final class HighLoadMonitor extends LoadMonitor {
-    HighLoadMonitor(ThreadContext thread) {
+  private static final class AlwaysHighLoadMonitor extends LoadMonitor {
+    AlwaysHighLoadMonitor(ThreadContext thread) {
       super(1, 1, thread);
     }
 

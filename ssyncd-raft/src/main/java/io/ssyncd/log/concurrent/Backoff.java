@@ -36,14 +36,14 @@ public final class Backoff {
   }
 
   /** Returns the delay to wait now, and increases the delay for the next attempt. */
-  public Duration next() {
+  public Duration nextDelay() {
     Duration delay = current;
     increase();
     return delay;
   }
 
   /** Returns the current delay without increasing it. */
-  public Duration current() {
+  public Duration currentDelay() {
     return current;
   }
 

@@ -21,7 +21,7 @@ public final class AtomicFile {
    * Selects which fsync calls a file replacement makes, and therefore what the file can contain
    * after a power failure.
    */
-  public enum Sync {
+  public enum FsyncMode {
     /** Nothing is synced. After a power failure the file may be old, empty or incomplete. */
     NONE,
     /**
@@ -45,7 +45,7 @@ public final class AtomicFile {
    * Replaces or creates {@code file}. A leftover temporary file is overwritten, and a new one gets
    * mode 0600.
    */
-  public static void replace(Path file, Path temporary, byte[] content, Sync sync)
+  public static void replace(Path file, Path temporary, byte[] content, FsyncMode sync)
       throws IOException {
     replace(file, temporary, content, sync, () -> {});
   }
@@ -56,20 +56,20 @@ public final class AtomicFile {
    * and a new one gets mode 0600.
    */
   public static void replace(
-      Path file, Path temporary, byte[] content, Sync sync, BeforeRename beforeRename)
+      Path file, Path temporary, byte[] content, FsyncMode sync, BeforeRename beforeRename)
       throws IOException {
     try (FileChannel channel = OwnFiles.create(temporary)) {
       ByteBuffer buffer = ByteBuffer.wrap(content);
       while (buffer.hasRemaining()) {
         int unused = channel.write(buffer);
       }
-      if (sync != Sync.NONE) {
+      if (sync != FsyncMode.NONE) {
         channel.force(true);
       }
     }
     beforeRename.run();
     Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-    if (sync == Sync.CONTENT_AND_DIRECTORY) {
+    if (sync == FsyncMode.CONTENT_AND_DIRECTORY) {
       Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
       try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
         channel.force(true);

@@ -69,7 +69,7 @@ public final class ProcessLauncher {
   }
 
   /** Writes standard output to a file, which is truncated first. */
-  public ProcessLauncher outputTo(Path file) {
+  public ProcessLauncher redirectOutputTo(Path file) {
     builder.redirectOutput(file.toFile());
     return this;
   }

@@ -74,7 +74,7 @@ public record Credentials(
     each.forEach(
         (part, file) -> {
           try {
-            read(part, file);
+            readTlsFile(part, file);
           } catch (CredentialsException e) {
             unread.add(e);
           }
@@ -85,7 +85,7 @@ public record Credentials(
   private static List<X509Certificate> readCertificates(Part part, Path file)
       throws CredentialsException {
     try {
-      return Pem.parseCertificates(read(part, file));
+      return Pem.parseCertificates(readTlsFile(part, file));
     } catch (CertificateException e) {
       throw credentialsException(part, file, e.getMessage());
     }
@@ -94,7 +94,7 @@ public record Credentials(
   private static PrivateKey readPrivateKey(TlsFiles files, PublicKey publicKey)
       throws CredentialsException {
     try {
-      PrivateKey key = Pem.parsePrivateKey(read(Part.KEY, files.key()), publicKey);
+      PrivateKey key = Pem.parsePrivateKey(readTlsFile(Part.KEY, files.key()), publicKey);
       if (!isKeyPair(key, publicKey)) {
         throw credentialsException(
             Part.KEY,
@@ -152,7 +152,7 @@ public record Credentials(
         .formatted(certified.cluster(), own.cluster(), own.cluster());
   }
 
-  private static byte[] read(Part part, Path file) throws CredentialsException {
+  private static byte[] readTlsFile(Part part, Path file) throws CredentialsException {
     try {
       return TlsFiles.read(file);
     } catch (NoSuchFileException e) {

@@ -62,7 +62,7 @@ final class Keytool {
     try (ChildProcess child =
         new ProcessLauncher(command)
             .mergeErrorsIntoOutput()
-            .outputTo(outputFile)
+            .redirectOutputTo(outputFile)
             .withEnvironmentVariable(PASSWORD_ENV_VARIABLE, password)
             .editEnvironment(environment -> environment.remove("JDK_JAVA_OPTIONS"))
             .start()) {

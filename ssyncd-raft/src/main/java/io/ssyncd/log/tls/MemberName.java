@@ -48,11 +48,11 @@ public record MemberName(String cluster, String member) {
       throw new CertificateException(
           names.isEmpty()
               ? "the certificate of "
-                  + subject(certificate)
+                  + subjectDistinguishedName(certificate)
                   + " names no member; it needs the subject alternative name"
                   + " URI:ssyncd://CLUSTER/MEMBER"
               : "the certificate of "
-                  + subject(certificate)
+                  + subjectDistinguishedName(certificate)
                   + " names "
                   + names.size()
                   + " members, but must name exactly one");
@@ -68,7 +68,7 @@ public record MemberName(String cluster, String member) {
     try {
       return of(certificate).uri();
     } catch (CertificateException e) {
-      return subject(certificate);
+      return subjectDistinguishedName(certificate);
     }
   }
 
@@ -87,7 +87,7 @@ public record MemberName(String cluster, String member) {
             .toList();
   }
 
-  private static String subject(X509Certificate certificate) {
+  private static String subjectDistinguishedName(X509Certificate certificate) {
     return certificate.getSubjectX500Principal().getName();
   }
 

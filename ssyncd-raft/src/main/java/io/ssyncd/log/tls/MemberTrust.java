@@ -54,11 +54,12 @@ final class MemberTrust extends X509ExtendedTrustManager {
     throw new IllegalStateException("this Java runtime has no X509ExtendedTrustManager for PKIX");
   }
 
-  private interface Check {
+  private interface CertificateChainCheck {
     void run() throws CertificateException;
   }
 
-  private void validateChain(X509Certificate[] chain, Check pkixCheck) throws CertificateException {
+  private void validateChain(X509Certificate[] chain, CertificateChainCheck pkixCheck)
+      throws CertificateException {
     try {
       pkixCheck.run();
     } catch (CertificateException e) {

@@ -38,7 +38,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
    * error message is hashed instead.
    */
   public String fingerprint() {
-    MessageDigest digest = sha256();
+    MessageDigest digest = newSha256Digest();
     for (Path file : List.of(certificate, key, ca)) {
       try {
         digest.update(read(file));
@@ -89,7 +89,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     }
   }
 
-  private static MessageDigest sha256() {
+  private static MessageDigest newSha256Digest() {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {

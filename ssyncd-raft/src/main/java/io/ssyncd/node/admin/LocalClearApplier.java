@@ -70,7 +70,7 @@ public final class LocalClearApplier implements TableListener {
    * Requests a read barrier, with retries, to find the last log index that predates this startup.
    * Call after the log is open.
    */
-  public void requestStartupBarrier() {
+  public void requestStartupReadBarrier() {
     CompletableFuture<Long> barrier;
     try {
       barrier = raft.barrier();
@@ -86,7 +86,7 @@ public final class LocalClearApplier implements TableListener {
                   if (error == null) {
                     startupBarrierIndex = index;
                   } else {
-                    loop.execute(() -> loop.schedule(RETRY, this::requestStartupBarrier));
+                    loop.execute(() -> loop.schedule(RETRY, this::requestStartupReadBarrier));
                   }
                 });
   }
@@ -95,19 +95,21 @@ public final class LocalClearApplier implements TableListener {
    * Returns whether the startup read barrier has completed, so that a new clear command will be
    * applied to the local kernel.
    */
-  public boolean isStartupBarrierComplete() {
+  public boolean isStartupReadBarrierComplete() {
     return startupBarrierIndex != Long.MAX_VALUE;
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */
-  public CompletableFuture<SortedMap<Scope, Integer>> latestClearCounts() {
+  public CompletableFuture<SortedMap<Scope, Integer>> recordCountsRemovedByLatestClear() {
     return latestResult.copy();
   }
 
   /** Returns a warning if records could not be removed from this host, or null. */
   public @Nullable Warning warning() {
     return failures.entrySet().stream()
-        .filter(failed -> feeds.all().stream().anyMatch(its -> its.feed().equals(failed.getKey())))
+        .filter(
+            failed ->
+                feeds.activeFeeds().stream().anyMatch(its -> its.feed().equals(failed.getKey())))
         .map(Map.Entry::getValue)
         .findFirst()
         .orElse(null);
@@ -137,7 +139,7 @@ public final class LocalClearApplier implements TableListener {
           local
               .writer()
               .submit(endpoint -> endpoint.forget(its))
-              .whenComplete((gone, error) -> recordResult(local, error));
+              .whenComplete((gone, error) -> updateClearFailureWarning(local, error));
     }
   }
 
@@ -151,7 +153,7 @@ public final class LocalClearApplier implements TableListener {
             local
                 .writer()
                 .submit(endpoint -> endpoint.clear(scopes))
-                .whenComplete((lost, error) -> recordResult(local, error)));
+                .whenComplete((lost, error) -> updateClearFailureWarning(local, error)));
       }
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -163,7 +165,7 @@ public final class LocalClearApplier implements TableListener {
             });
   }
 
-  private void recordResult(LocalFeed local, @Nullable Throwable error) {
+  private void updateClearFailureWarning(LocalFeed local, @Nullable Throwable error) {
     if (error == null) {
       failures.remove(local.feed());
       return;
@@ -174,7 +176,7 @@ public final class LocalClearApplier implements TableListener {
             + ": Cleared or purged records could not be removed from this host ("
             + FailureCause.messageOf(cause)
             + "). Repeat the command.";
-    failures.put(local.feed(), WarningCatalogue.CLEAR_FAILED.with(text));
+    failures.put(local.feed(), WarningCatalogue.CLEAR_FAILED.createWarning(text));
     if (cause instanceof IOException) {
       log.warn(text);
     } else {

@@ -81,7 +81,7 @@ public final class OperatorWriteExecutor {
     WriteReportBuilder reportBuilder =
         new WriteReportBuilder(request, config.name(), raft, table, freshness);
     return tasks
-        .submit(CancellableTask.of(() -> run(reportBuilder)))
+        .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder)))
         .result()
         .exceptionallyCompose(
             error -> {
@@ -102,7 +102,8 @@ public final class OperatorWriteExecutor {
     tasks.close(() -> {});
   }
 
-  private WriteReport run(WriteReportBuilder reportBuilder) throws InterruptedException {
+  private WriteReport executeWriteRequest(WriteReportBuilder reportBuilder)
+      throws InterruptedException {
     List<LocalFeed> targets = selectTargets(reportBuilder);
     if (targets.isEmpty()) {
       return reportBuilder.build(Result.REFUSED);
@@ -120,7 +121,7 @@ public final class OperatorWriteExecutor {
       return reportBuilder.build(Result.REFUSED);
     }
     reportBuilder.captureLogPosition();
-    WriteOrder.Fence fence = fenceFor(reportBuilder.request());
+    WriteOrder.Fence fence = abortConditionFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
       if (isBlockedByIngest(target, reportBuilder.request())) {
@@ -131,7 +132,7 @@ public final class OperatorWriteExecutor {
     }
     if (wrote
         && reportBuilder.request().lastKnown()
-        && coversFullPromotion(reportBuilder.request(), targets)) {
+        && writesEverythingThatPromotionWrites(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
     return reportBuilder.buildFinalReport(wrote);
@@ -147,14 +148,16 @@ public final class OperatorWriteExecutor {
             held ->
                 held.equals(scope)
                     || held.kind() != scope.kind()
-                        && targets.stream().anyMatch(target -> target.sink().accepts(held)));
+                        && targets.stream()
+                            .anyMatch(target -> target.sink().writesRecordsOf(held)));
   }
 
   /**
    * Returns whether the operator's request selects all records that a new leader would restore.
    * Only such a request can make this host ready to serve clients.
    */
-  private boolean coversFullPromotion(WriteRequest request, List<LocalFeed> targets) {
+  private boolean writesEverythingThatPromotionWrites(
+      WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
@@ -162,7 +165,7 @@ public final class OperatorWriteExecutor {
         && targets.containsAll(feeds.open(config.promotion().write()));
   }
 
-  private WriteOrder.Fence fenceFor(WriteRequest request) {
+  private WriteOrder.Fence abortConditionFor(WriteRequest request) {
     LeaderTerm leaderTerm = leaderTerms.get();
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
@@ -193,7 +196,7 @@ public final class OperatorWriteExecutor {
     }
     List<Kind> order = config.promotion().write();
     List<LocalFeed> targets =
-        feeds.all().stream()
+        feeds.activeFeeds().stream()
             .filter(local -> request.kinds().contains(local.feed().kind()))
             .filter(local -> scope == null || local.feed().covers(scope))
             .sorted(Comparator.comparingInt(local -> writeOrderIndex(order, local.feed().kind())))
@@ -230,7 +233,7 @@ public final class OperatorWriteExecutor {
       throws InterruptedException {
     WriteOrder order = WriteOrder.ofRequest(table, reportBuilder.request(), fence);
     CancellableTask<List<ScopeReport>> write =
-        local.writer().write(order, FeedWriter.Purpose.OPERATOR);
+        local.writer().write(order, FeedWriter.WriteTrigger.OPERATOR);
     try {
       reportBuilder.addScopeReports(write.result().get());
       return true;

@@ -101,7 +101,7 @@ public final class PurgeCoordinator {
       }
       // Commit the time of the purge before the deletions. In the opposite order, a retry after a
       // failure would find no matching records and so would never store the time.
-      commitPurgeTimes(found);
+      commitPurgeTimestampPerScope(found);
       long end = commitDeletionsAndPadding(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitCompaction(counts, end);
@@ -134,7 +134,7 @@ public final class PurgeCoordinator {
    * the purged records that remain in Pound or the kernel are older than this time, and so are not
    * replicated again, even after a restart.
    */
-  private void commitPurgeTimes(SortedMap<Scope, List<Mutation>> found)
+  private void commitPurgeTimestampPerScope(SortedMap<Scope, List<Mutation>> found)
       throws LogUnavailableException, InterruptedException {
     for (Scope scope : found.keySet()) {
       DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
@@ -210,7 +210,7 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.compactedIndex()
+                ? compactor.lastCompactedPurgeIndex()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
         (purged >= end ? done : own || known.member().reachable() ? unfinished : unreachable)
             .add(name);

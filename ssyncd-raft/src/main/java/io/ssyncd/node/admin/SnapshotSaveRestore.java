@@ -138,7 +138,7 @@ public final class SnapshotSaveRestore {
     if (unfinished == null) {
       return false;
     }
-    Committed done = commit(unfinished.request(), new RestoreStep.Abandon());
+    Committed done = commitRestoreStep(unfinished.request(), new RestoreStep.Abandon());
     return done.outcome() == Outcome.APPLIED;
   }
 
@@ -147,7 +147,7 @@ public final class SnapshotSaveRestore {
     RestoreUnderWay unfinished = table.restoring().orElse(null);
     return unfinished == null
         ? null
-        : WarningCatalogue.RESTORE_UNFINISHED.with(
+        : WarningCatalogue.RESTORE_UNFINISHED.createWarning(
             "The restore of the snapshot from "
                 + Instant.ofEpochMilli(unfinished.savedAtMs())
                 + " is in progress or was interrupted after "
@@ -156,7 +156,7 @@ public final class SnapshotSaveRestore {
   }
 
   /** Commits one restore step. Steps are idempotent, so a duplicate commit is harmless. */
-  private Committed commit(UUID request, RestoreStep step)
+  private Committed commitRestoreStep(UUID request, RestoreStep step)
       throws LogUnavailableException, InterruptedException {
     return proposer.commit(EntryCodec.encode(new Entry.Restore(request, step)), COMMIT_TIMEOUT);
   }
@@ -180,10 +180,11 @@ public final class SnapshotSaveRestore {
           saved.records(),
           saved.index());
       try {
-        requireApplied(commit(request, new RestoreStep.Begin(saved.savedAtMs())));
-        commitAllParts();
+        requireApplied(commitRestoreStep(request, new RestoreStep.Begin(saved.savedAtMs())));
+        commitAllRecordBatches();
         long digest = Long.parseUnsignedLong(saved.digest(), 16);
-        Committed end = commit(request, new RestoreStep.End(partCount, saved.records(), digest));
+        Committed end =
+            commitRestoreStep(request, new RestoreStep.End(partCount, saved.records(), digest));
         requireApplied(end);
         done = true;
         long holds = Arrays.stream(Kind.values()).mapToLong(table::count).sum();
@@ -194,28 +195,28 @@ public final class SnapshotSaveRestore {
         return new RestoreReport(saved, end.index(), Math.max(0, holds - saved.records()));
       } finally {
         if (!done) {
-          abandonAfterFailure();
+          discardStagedRecordsAfterFailure();
         }
       }
     }
 
-    private void commitAllParts()
+    private void commitAllRecordBatches()
         throws IOException, LogUnavailableException, InterruptedException {
       for (List<SessionRecord> some = reader.next(); !some.isEmpty(); some = reader.next()) {
         for (SessionRecord record : some) {
           Mutation put = new Mutation.Put(record);
           if (!part.add(put)) {
-            commitPart();
+            commitRecordBatch();
             boolean unused = part.add(put);
           }
         }
       }
       if (!part.isEmpty()) {
-        commitPart();
+        commitRecordBatch();
       }
     }
 
-    private void commitPart() throws LogUnavailableException, InterruptedException {
+    private void commitRecordBatch() throws LogUnavailableException, InterruptedException {
       partCount++;
       requireApplied(proposer.commit(part.encodePart(request, partCount), COMMIT_TIMEOUT));
       part.clear();
@@ -236,7 +237,7 @@ public final class SnapshotSaveRestore {
      * Tries to discard the staged records. If that fails, the warning {@code restore-unfinished}
      * remains.
      */
-    private void abandonAfterFailure() {
+    private void discardStagedRecordsAfterFailure() {
       byte[] abandon = EntryCodec.encode(new Entry.Restore(request, new RestoreStep.Abandon()));
       var unused =
           proposer

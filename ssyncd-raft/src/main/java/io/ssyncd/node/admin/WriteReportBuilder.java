@@ -92,7 +92,7 @@ final class WriteReportBuilder {
   }
 
   private long replicaAgeMs() {
-    long known = freshness.ageMs();
+    long known = freshness.millisSinceLastUpToDate();
     long snapshotAtMs = isReplicaOlderThanBeforeRestart() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }

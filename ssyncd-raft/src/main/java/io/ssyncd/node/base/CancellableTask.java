@@ -33,7 +33,7 @@ public final class CancellableTask<T> implements Runnable {
   }
 
   /** Creates a short task that is never interrupted once it has started. */
-  public static <T> CancellableTask<T> uninterruptible(Callable<T> work) {
+  public static <T> CancellableTask<T> ofUninterruptible(Callable<T> work) {
     return new CancellableTask<>(work, true);
   }
 
@@ -80,7 +80,7 @@ public final class CancellableTask<T> implements Runnable {
     return stopped && timeoutReason == null;
   }
 
-  void reject(String why) {
+  void failAsRejected(String why) {
     completion.completeExceptionally(new RejectedExecutionException(why));
   }
 

@@ -202,7 +202,7 @@ public final class DataDirectory implements AutoCloseable {
       missingDirectoryWarning = null;
     } else if (missingDirectoryWarning == null) {
       Warning warning =
-          WarningCatalogue.DATA_DIRECTORY_GONE.with(
+          WarningCatalogue.DATA_DIRECTORY_GONE.createWarning(
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"
@@ -227,7 +227,7 @@ public final class DataDirectory implements AutoCloseable {
           file,
           next,
           (index + "\n").getBytes(StandardCharsets.UTF_8),
-          AtomicFile.Sync.NONE,
+          AtomicFile.FsyncMode.NONE,
           () -> Files.setLastModifiedTime(next, FileTime.fromMillis(atMs)));
     } catch (IOException e) {
       log.debug("Cannot write {}.", file, e);

@@ -68,7 +68,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
     ended = true;
   }
 
-  public boolean isOver() {
+  public boolean hasEnded() {
     return ended;
   }
 

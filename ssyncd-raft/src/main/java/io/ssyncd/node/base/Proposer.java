@@ -208,7 +208,7 @@ public final class Proposer implements AutoCloseable {
         }
         timeoutError =
             new LogUnavailableException(UNCONFIRMED_PREFIX + FailureCause.messageOf(cause), cause);
-        timer.schedule(backoff.next(), this::propose);
+        timer.schedule(backoff.nextDelay(), this::propose);
       } else {
         done.completeExceptionally(cause);
       }

@@ -59,7 +59,7 @@ public final class ReplicaFreshness {
   /**
    * Returns the milliseconds since the replica was last up to date, or since 1970 if it never was.
    */
-  public long ageMs() {
+  public long millisSinceLastUpToDate() {
     return Math.max(0, System.currentTimeMillis() - upToDateAtMs);
   }
 

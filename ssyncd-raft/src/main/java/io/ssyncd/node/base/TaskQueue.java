@@ -44,7 +44,7 @@ public final class TaskQueue {
   /** Queues a task. The task fails immediately if the queue is full or closed. */
   public synchronized <T> CancellableTask<T> submit(CancellableTask<T> task) {
     if (closed) {
-      task.reject(owner + " is shutting down");
+      task.failAsRejected(owner + " is shutting down");
       return task;
     }
     try {
@@ -52,7 +52,7 @@ public final class TaskQueue {
       thread.execute(() -> run(task));
     } catch (RejectedExecutionException e) {
       unfinishedCount.decrementAndGet();
-      task.reject(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
+      task.failAsRejected(owner + ": " + MAX_WAITING + " writes are already queued; retry later");
     }
     return task;
   }

@@ -92,7 +92,7 @@ public final class LeaderClockOffset {
    * own clock.
    */
   void switchToLocalClock() {
-    resetEstimate(null);
+    resetEstimateForLeader(null);
     setOffset(0);
   }
 
@@ -124,7 +124,7 @@ public final class LeaderClockOffset {
           && statusMessage != null
           && statusMessage.state() == NodeState.INGESTING) {
         if (!each.member().name().equals(ingestingLeader)) {
-          resetEstimate(each.member().name());
+          resetEstimateForLeader(each.member().name());
         }
         if (each.member().clock() != null) {
           addMeasurement(each.member().clock(), localWallOffsetMs);
@@ -145,7 +145,7 @@ public final class LeaderClockOffset {
     }
   }
 
-  private void resetEstimate(@Nullable String next) {
+  private void resetEstimateForLeader(@Nullable String next) {
     ingestingLeader = next;
     hasEstimate = false;
     leaderClockJumped = false;

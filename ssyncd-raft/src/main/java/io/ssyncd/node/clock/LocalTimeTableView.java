@@ -81,7 +81,7 @@ public final class LocalTimeTableView implements TableView {
    * because they already come from the leader's clock. Only the stored times of operators' {@code
    * clear} and {@code purge} commands are converted to this host's clock.
    */
-  public static TableView ofLeader(TableView table) {
+  public static TableView createForLeader(TableView table) {
     return new LocalTimeTableView(table, () -> 0);
   }
 

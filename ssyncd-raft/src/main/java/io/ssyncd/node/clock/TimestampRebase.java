@@ -59,7 +59,7 @@ public final class TimestampRebase {
    * agrees with this host's clock. In that case, this method also stops tracking the offset to the
    * previous leader's clock.
    */
-  public boolean adoptLocalClockIfInSync() {
+  public boolean switchToLocalClockIfOffsetIsZero() {
     boolean same = clock.leaderClockAheadMs() == 0;
     if (same) {
       clock.switchToLocalClock();
@@ -111,7 +111,7 @@ public final class TimestampRebase {
                 (committed, error) ->
                     loop.execute(
                         () -> {
-                          if (leaderTerm.isOver()) {
+                          if (leaderTerm.hasEnded()) {
                             done.complete(null);
                           } else if (nextIndex < records.size()) {
                             submitRecords(records, nextIndex, ahead, done);

@@ -31,28 +31,28 @@ sealed interface DiffRequest {
    * Tells a member to copy its replicated state when it applies the Raft log entry that has this
    * comparison's ID. Both compared members thus copy their state at the same log index.
    */
-  record Prepare(UUID request) implements DiffRequest {}
+  record PrepareComparison(UUID request) implements DiffRequest {}
 
   /**
    * Requests the record count and digest of each farm, table and map.
    *
    * @param offset the number of results already received
    */
-  record Summary(UUID request, int offset) implements DiffRequest {}
+  record GetScopeDigests(UUID request, int offset) implements DiffRequest {}
 
   /** Requests the digests of the hash buckets of one farm, table or map. */
-  record Buckets(UUID request, Scope scope, int count) implements DiffRequest {}
+  record GetBucketDigests(UUID request, Scope scope, int count) implements DiffRequest {}
 
   /**
    * Requests the records of one hash bucket.
    *
    * @param offset the number of records already received
    */
-  record Records(UUID request, Scope scope, int count, int bucket, int offset)
+  record GetBucketRecords(UUID request, Scope scope, int count, int bucket, int offset)
       implements DiffRequest {}
 
   /** Ends the comparison, so that the member can release its frozen copy. */
-  record Done(UUID request) implements DiffRequest {}
+  record EndComparison(UUID request) implements DiffRequest {}
 
   /** Returns this request in wire format. */
   default byte[] encode() {
@@ -62,12 +62,12 @@ sealed interface DiffRequest {
       to.writeByte(typeCode());
       to.writeLong(request().getMostSignificantBits());
       to.writeLong(request().getLeastSignificantBits());
-      if (this instanceof Summary summary) {
+      if (this instanceof GetScopeDigests summary) {
         to.writeInt(summary.offset());
-      } else if (this instanceof Buckets buckets) {
+      } else if (this instanceof GetBucketDigests buckets) {
         writeScope(buckets.scope(), to);
         to.writeInt(buckets.count());
-      } else if (this instanceof Records records) {
+      } else if (this instanceof GetBucketRecords records) {
         writeScope(records.scope(), to);
         to.writeInt(records.count());
         to.writeInt(records.bucket());
@@ -80,11 +80,11 @@ sealed interface DiffRequest {
   }
 
   private int typeCode() {
-    return this instanceof Prepare
+    return this instanceof PrepareComparison
         ? 1
-        : this instanceof Summary
+        : this instanceof GetScopeDigests
             ? 2
-            : this instanceof Buckets ? 3 : this instanceof Records ? 4 : 5;
+            : this instanceof GetBucketDigests ? 3 : this instanceof GetBucketRecords ? 4 : 5;
   }
 
   static void writeScope(Scope scope, DataOutputStream to) throws IOException {
@@ -118,12 +118,13 @@ sealed interface DiffRequest {
       int step = from.readByte();
       UUID request = new UUID(from.readLong(), from.readLong());
       return switch (step) {
-        case 1 -> new Prepare(request);
-        case 2 -> new Summary(request, from.readInt());
-        case 3 -> new Buckets(request, readScope(from), from.readInt());
+        case 1 -> new PrepareComparison(request);
+        case 2 -> new GetScopeDigests(request, from.readInt());
+        case 3 -> new GetBucketDigests(request, readScope(from), from.readInt());
         case 4 ->
-            new Records(request, readScope(from), from.readInt(), from.readInt(), from.readInt());
-        case 5 -> new Done(request);
+            new GetBucketRecords(
+                request, readScope(from), from.readInt(), from.readInt(), from.readInt());
+        case 5 -> new EndComparison(request);
         default ->
             throw new IllegalArgumentException(
                 "the comparison request has the unknown step " + step);

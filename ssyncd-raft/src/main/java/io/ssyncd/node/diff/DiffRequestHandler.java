@@ -56,25 +56,25 @@ final class DiffRequestHandler {
    * @throws IllegalArgumentException if the request is invalid
    */
   byte[] handle(DiffRequest request) throws IOException {
-    if (request instanceof DiffRequest.Prepare) {
+    if (request instanceof DiffRequest.PrepareComparison) {
       return statusResponse(tables.tryRegisterComparison(request.request()) ? OK : BUSY);
     }
-    if (request instanceof DiffRequest.Done) {
-      tables.drop(request.request());
+    if (request instanceof DiffRequest.EndComparison) {
+      tables.releaseComparison(request.request());
       return statusResponse(OK);
     }
     FrozenTable table = tables.find(request.request());
     if (table == null) {
-      return statusResponse(tables.isKnown(request.request()) ? WAIT : GONE);
+      return statusResponse(tables.isComparisonRegistered(request.request()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
       to.writeByte(OK);
-      if (request instanceof DiffRequest.Summary summary) {
+      if (request instanceof DiffRequest.GetScopeDigests summary) {
         writeSummary(table, summary.offset(), to);
-      } else if (request instanceof DiffRequest.Buckets buckets) {
-        writeBuckets(table.buckets(buckets.scope(), buckets.count()), to);
-      } else if (request instanceof DiffRequest.Records records) {
+      } else if (request instanceof DiffRequest.GetBucketDigests buckets) {
+        writeBuckets(table.hashBuckets(buckets.scope(), buckets.count()), to);
+      } else if (request instanceof DiffRequest.GetBucketRecords records) {
         writeRecords(table, records, to);
       }
     }
@@ -89,7 +89,7 @@ final class DiffRequestHandler {
       throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.index());
-    to.writeUTF(truncate(table.nonRecordStateDescription()));
+    to.writeUTF(truncateAndAppendHash(table.metadataDescription()));
     int end = Math.min(scopes.size(), Math.max(0, after) + 500);
     to.writeBoolean(end < scopes.size());
     to.writeShort(Math.max(0, end - after));
@@ -105,7 +105,7 @@ final class DiffRequestHandler {
    * Truncates text to fit {@code writeUTF}, and appends a hash so that differences remain
    * detectable.
    */
-  private static String truncate(String text) {
+  private static String truncateAndAppendHash(String text) {
     return text.length() > 8000 ? text.substring(0, 8000) + "... " + text.hashCode() : text;
   }
 
@@ -117,8 +117,9 @@ final class DiffRequestHandler {
   }
 
   private static void writeRecords(
-      FrozenTable table, DiffRequest.Records wanted, DataOutputStream to) throws IOException {
-    ScopeBuckets buckets = table.buckets(wanted.scope(), wanted.count());
+      FrozenTable table, DiffRequest.GetBucketRecords wanted, DataOutputStream to)
+      throws IOException {
+    ScopeBuckets buckets = table.hashBuckets(wanted.scope(), wanted.count());
     if (wanted.bucket() < 0 || wanted.bucket() >= buckets.count() || wanted.offset() < 0) {
       throw new IllegalArgumentException(
           "the comparison request names the unknown hash bucket " + wanted.bucket());

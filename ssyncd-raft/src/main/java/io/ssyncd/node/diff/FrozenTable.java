@@ -26,7 +26,7 @@ final class FrozenTable {
     return copy.index();
   }
 
-  String nonRecordStateDescription() {
+  String metadataDescription() {
     return metadata;
   }
 
@@ -39,7 +39,7 @@ final class FrozenTable {
   }
 
   /** Returns the hash buckets of a farm, table or map. The last result is cached. */
-  ScopeBuckets buckets(Scope scope, int count) {
+  ScopeBuckets hashBuckets(Scope scope, int count) {
     ScopeBuckets known = cachedBuckets;
     if (known == null || !scope.equals(cachedScope) || known.count() != count) {
       known = ScopeBuckets.of(scope, records(scope), count);

@@ -38,7 +38,7 @@ final class FrozenTableRegistry implements TableListener {
    * with this request ID is applied. Returns false if too many comparisons are registered.
    */
   synchronized boolean tryRegisterComparison(UUID request) {
-    dropExpired();
+    releaseExpiredComparisons();
     if (!comparisons.containsKey(request) && comparisons.size() == MAX_COMPARISONS) {
       return false;
     }
@@ -47,7 +47,7 @@ final class FrozenTableRegistry implements TableListener {
   }
 
   /** Returns whether the comparison is registered and has not expired. */
-  synchronized boolean isKnown(UUID request) {
+  synchronized boolean isComparisonRegistered(UUID request) {
     return comparisons.containsKey(request);
   }
 
@@ -64,12 +64,12 @@ final class FrozenTableRegistry implements TableListener {
     return known.frozen;
   }
 
-  synchronized void drop(UUID request) {
+  synchronized void releaseComparison(UUID request) {
     comparisons.remove(request);
   }
 
   /** Releases the copies that have been unused for a minute. Call periodically. */
-  synchronized void dropExpired() {
+  synchronized void releaseExpiredComparisons() {
     long now = System.nanoTime();
     comparisons.values().removeIf(each -> now - each.usedNanos > IDLE_TIMEOUT.toNanos());
   }

@@ -65,9 +65,9 @@ final class ReplicaComparison {
    * Tells both members to copy their replicated state when they apply the log entry with this
    * comparison's ID. Call before proposing that entry.
    */
-  void prepareMembers() throws LogUnavailableException, InterruptedException {
+  void registerComparisonOnBothMembers() throws LogUnavailableException, InterruptedException {
     for (String member : List.of(first, second)) {
-      byte[] response = sender.send(member, new DiffRequest.Prepare(request));
+      byte[] response = sender.send(member, new DiffRequest.PrepareComparison(request));
       if (response.length != 1 || response[0] != DiffRequestHandler.OK) {
         throw new LogUnavailableException(
             member
@@ -79,7 +79,8 @@ final class ReplicaComparison {
   }
 
   /** One member's record count and digest for each farm, table and map at a log index. */
-  private record Summary(long index, String metadata, SortedMap<Scope, ScopeDigest> scopes) {}
+  private record MemberScopeDigests(
+      long index, String metadata, SortedMap<Scope, ScopeDigest> scopes) {}
 
   private record ScopeDigest(long records, long digest) {
     private static final ScopeDigest NOTHING = new ScopeDigest(0, 0);
@@ -91,8 +92,8 @@ final class ReplicaComparison {
    */
   TableDiff compare() throws LogUnavailableException, InterruptedException {
     try {
-      Summary one = fetchSummary(first);
-      Summary two = fetchSummary(second);
+      MemberScopeDigests one = fetchSummary(first);
+      MemberScopeDigests two = fetchSummary(second);
       SortedSet<Scope> all = new TreeSet<>(one.scopes().keySet());
       all.addAll(two.scopes().keySet());
       for (Scope scope : all) {
@@ -102,7 +103,7 @@ final class ReplicaComparison {
             new TableDiff.ScopeDiff(
                 scope, firstSide.records(), secondSide.records(), firstSide.equals(secondSide)));
         if (!firstSide.equals(secondSide)) {
-          compareScope(
+          compareHashBucketsOfScope(
               scope, ScopeBuckets.countFor(Math.max(firstSide.records(), secondSide.records())));
         }
       }
@@ -122,7 +123,7 @@ final class ReplicaComparison {
   void releaseFrozenCopies() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
-        byte[] unused = sender.send(member, new DiffRequest.Done(request));
+        byte[] unused = sender.send(member, new DiffRequest.EndComparison(request));
       } catch (LogUnavailableException e) {
         // Ignore the failed request, because the member discards its copy of the replicated state
         // after one minute anyway.
@@ -130,11 +131,12 @@ final class ReplicaComparison {
     }
   }
 
-  private Summary fetchSummary(String member)
+  private MemberScopeDigests fetchSummary(String member)
       throws IOException, LogUnavailableException, InterruptedException {
     SortedMap<Scope, ScopeDigest> scopes = new TreeMap<>();
     while (true) {
-      DataInputStream from = sendWithRetry(member, new DiffRequest.Summary(request, scopes.size()));
+      DataInputStream from =
+          sendWithRetry(member, new DiffRequest.GetScopeDigests(request, scopes.size()));
       long index = from.readLong();
       String metadata = from.readUTF();
       boolean hasMore = from.readBoolean();
@@ -144,12 +146,12 @@ final class ReplicaComparison {
         scopes.put(scope, new ScopeDigest(from.readInt(), from.readLong()));
       }
       if (!hasMore || count == 0) {
-        return new Summary(index, metadata, scopes);
+        return new MemberScopeDigests(index, metadata, scopes);
       }
     }
   }
 
-  private void compareScope(Scope scope, int count)
+  private void compareHashBucketsOfScope(Scope scope, int count)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
     long[] firstSide = fetchBucketDigests(first, scope, count);
     long[] secondSide = fetchBucketDigests(second, scope, count);
@@ -166,7 +168,8 @@ final class ReplicaComparison {
 
   private long[] fetchBucketDigests(String member, Scope scope, int count)
       throws IOException, LogUnavailableException, InterruptedException {
-    DataInputStream from = sendWithRetry(member, new DiffRequest.Buckets(request, scope, count));
+    DataInputStream from =
+        sendWithRetry(member, new DiffRequest.GetBucketDigests(request, scope, count));
     if (from.readInt() != count) {
       throw new IOException(member + " uses a different number of hash buckets for the comparison");
     }
@@ -204,7 +207,8 @@ final class ReplicaComparison {
     Map<SessionKey, SessionRecord> all = new LinkedHashMap<>();
     while (true) {
       DataInputStream from =
-          sendWithRetry(member, new DiffRequest.Records(request, scope, count, bucket, all.size()));
+          sendWithRetry(
+              member, new DiffRequest.GetBucketRecords(request, scope, count, bucket, all.size()));
       boolean hasMore = from.readBoolean();
       int recordCount = from.readUnsignedShort();
       for (int i = 0; i < recordCount; i++) {

@@ -85,7 +85,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
 
   /** Releases expired frozen copies of the replicated state. Call periodically. */
   public void tick() {
-    tables.dropExpired();
+    tables.releaseExpiredComparisons();
   }
 
   @Override
@@ -144,7 +144,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     ReplicaComparison comparison =
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
-      comparison.prepareMembers();
+      comparison.registerComparisonOnBothMembers();
       commitMarker(request);
       return comparison.compare();
     } finally {
@@ -159,19 +159,19 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     } catch (RuntimeException e) {
       mark = CompletableFuture.failedFuture(e);
     }
-    Object unused = await(mark, "The comparison request was not committed to the Raft log");
+    Object unused = awaitResponse(mark, "The comparison request was not committed to the Raft log");
   }
 
   private byte[] sendRequest(String member, DiffRequest diffRequest)
       throws LogUnavailableException, InterruptedException {
-    return await(
+    return awaitResponse(
         member.equals(self)
             ? answer(self, diffRequest.encode())
             : raft.ask(member, diffRequest.encode()),
         member + " did not respond");
   }
 
-  private static <T> T await(CompletableFuture<T> response, String why)
+  private static <T> T awaitResponse(CompletableFuture<T> response, String why)
       throws LogUnavailableException, InterruptedException {
     try {
       return response.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);

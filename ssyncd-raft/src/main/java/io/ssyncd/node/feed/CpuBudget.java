@@ -20,7 +20,7 @@ final class CpuBudget {
   }
 
   /** Returns whether the pause after the previous task is over, so that the next task may start. */
-  synchronized boolean isAvailable(long nowNanos) {
+  synchronized boolean mayStartNextTask(long nowNanos) {
     return nowNanos - nextAllowedNanos >= 0;
   }
 
@@ -28,13 +28,13 @@ final class CpuBudget {
   synchronized void recordUsage(long cpuNanos, long nowNanos) {
     long begin = nextAllowedNanos - nowNanos > 0 ? nextAllowedNanos : nowNanos;
     nextAllowedNanos = begin + cpuNanos * (100 - percent) / percent;
-    advanceWindow(nowNanos);
+    discardUsageOlderThanWindow(nowNanos);
     spent[(int) (second % WINDOW_SECONDS)] += cpuNanos;
   }
 
   /** Returns the CPU usage over the last minute as a fraction of one core. */
   synchronized double recentUsage(long nowNanos) {
-    advanceWindow(nowNanos);
+    discardUsageOlderThanWindow(nowNanos);
     long sum = 0;
     for (long each : spent) {
       sum += each;
@@ -47,7 +47,7 @@ final class CpuBudget {
     return percent / 100.0;
   }
 
-  private void advanceWindow(long nowNanos) {
+  private void discardUsageOlderThanWindow(long nowNanos) {
     long now = (nowNanos - beganNanos) / NANOS_PER_SECOND;
     for (long each = Math.max(second + 1, now - WINDOW_SECONDS + 1); each <= now; each++) {
       spent[(int) (each % WINDOW_SECONDS)] = 0;

@@ -62,7 +62,7 @@ public final class FeedReadiness {
    * @param longInterval whether the standby sync interval exceeds one second
    * @param vipFollowsLeader whether a track file moves the VIP to the leader
    */
-  public record Setup(
+  public record RoleAndSettings(
       boolean leads,
       boolean caughtUp,
       boolean configured,
@@ -83,7 +83,7 @@ public final class FeedReadiness {
    *
    * @param records the number of replicated records that belong in the local proxy or kernel tables
    */
-  public Readiness evaluate(Setup setup, TableView table, long records, long nowNanos) {
+  public Readiness evaluate(RoleAndSettings setup, TableView table, long records, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
@@ -109,7 +109,7 @@ public final class FeedReadiness {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : createDeliberatelyLimitedReadiness(
+              : readinessLimitedByConfiguration(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
@@ -133,7 +133,7 @@ public final class FeedReadiness {
     return last != null && nowNanos - last < RECENT_TRAFFIC.toNanos();
   }
 
-  private void trackProxyState(Setup setup, boolean connected, long nowNanos) {
+  private void trackProxyState(RoleAndSettings setup, boolean connected, long nowNanos) {
     long seen = local.source().clientChangeCount();
     if (seen != traffic) {
       traffic = seen;
@@ -162,7 +162,7 @@ public final class FeedReadiness {
    * is started only when the host becomes leader. No setting declares the second case, so it is
    * assumed if the proxy has never run while this member was a follower.
    */
-  private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(Setup setup) {
+  private @Nullable Readiness readinessIfProxyDeliberatelyAbsent(RoleAndSettings setup) {
     if (!setup.configured() && !everConnected) {
       return Readiness.unavailable("the farm is not configured on this host").asDeliberate();
     }
@@ -214,7 +214,8 @@ public final class FeedReadiness {
     return rejected == null ? Readiness.READY : Readiness.notReady(rejected);
   }
 
-  private Readiness computeReadinessFromBacklog(Setup setup, long records, long nowNanos) {
+  private Readiness computeReadinessFromBacklog(
+      RoleAndSettings setup, long records, long nowNanos) {
     SinkBacklog backlog = local.backlog();
     if (!setup.caughtUp()) {
       return Readiness.catchingUp(
@@ -224,12 +225,12 @@ public final class FeedReadiness {
       backlog.onContentsLost();
       return records == 0
           ? Readiness.READY
-          : createDeliberatelyLimitedReadiness(
+          : readinessLimitedByConfiguration(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               records);
     }
-    if (local.sink().isUnwritten() && !backlog.isWriting()) {
+    if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.onContentsLost();
     } else if (setup.leads() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
@@ -241,7 +242,7 @@ public final class FeedReadiness {
     return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
-  private Readiness createDeliberatelyLimitedReadiness(Impact impact, String reason, long records) {
+  private Readiness readinessLimitedByConfiguration(Impact impact, String reason, long records) {
     Duration estimate =
         impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
     return new Readiness(impact, reason, records, estimate, true);

@@ -37,7 +37,7 @@ public final class FeedSink {
    * @param mutations the entry's changes; empty if any record may have changed
    */
   void onRecordsChanged(List<Mutation> mutations) {
-    endpoint.invoke(end -> end.sink().changed(mutations));
+    endpoint.runIfOpen(end -> end.sink().changed(mutations));
     long puts = 0;
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put && belongsToFeed(put.session().key())) {
@@ -56,8 +56,8 @@ public final class FeedSink {
    * Returns whether this sink writes the records of the given farm, table or map, either directly
    * or by converting them from another record kind.
    */
-  public boolean accepts(Scope scope) {
-    return feed.covers(scope) || endpoint.test(end -> end.takesIn(scope));
+  public boolean writesRecordsOf(Scope scope) {
+    return feed.covers(scope) || endpoint.testIfOpen(end -> end.takesIn(scope));
   }
 
   /**
@@ -66,7 +66,7 @@ public final class FeedSink {
    */
   public long countRecordsBelongingInSink(Map<Scope, Integer> counts) {
     return counts.entrySet().stream()
-        .filter(each -> accepts(each.getKey()))
+        .filter(each -> writesRecordsOf(each.getKey()))
         .mapToLong(Map.Entry::getValue)
         .sum();
   }
@@ -77,7 +77,7 @@ public final class FeedSink {
    * again.
    */
   Set<Scope> pollEmptiedScopes() {
-    Set<Scope> emptied = endpoint.query(end -> end.sink().emptied(), Set.of());
+    Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
       backlog.onContentsLost();
     }
@@ -88,8 +88,8 @@ public final class FeedSink {
    * Returns whether the proxy was restarted and has not received any records yet; see {@link
    * io.ssyncd.node.SessionSink#isUnwritten}.
    */
-  boolean isUnwritten() {
-    return endpoint.test(end -> end.sink().isUnwritten());
+  boolean isProxyEmptyAfterRestart() {
+    return endpoint.testIfOpen(end -> end.sink().isUnwritten());
   }
 
   /**
@@ -101,7 +101,7 @@ public final class FeedSink {
   public boolean needsWrite() {
     NodeStatus.SinkStatus now = health.status();
     return endpoint.isOpen()
-        && (now.lastWrite() == null || now.lastError() != null || isUnwritten());
+        && (now.lastWrite() == null || now.lastError() != null || isProxyEmptyAfterRestart());
   }
 
   /**
@@ -112,7 +112,7 @@ public final class FeedSink {
       return null;
     }
     long all = countRecordsBelongingInSink(table.counts());
-    OptionalLong left = endpoint.query(end -> end.sink().left(), OptionalLong.empty());
+    OptionalLong left = endpoint.queryOrFallback(end -> end.sink().left(), OptionalLong.empty());
     String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
     return feed + " is missing " + count + " records";
   }
@@ -122,10 +122,10 @@ public final class FeedSink {
    * has restarted or the affected records have expired.
    */
   void clearResolvedProblems(TableView table, long nowNanos) {
-    if (isUnwritten()) {
+    if (isProxyEmptyAfterRestart()) {
       health.resetIfInState(SinkState.PARTIAL);
     }
     health.clearIfResolved(
-        table, nowNanos, report -> endpoint.test(end -> end.sink().isOver(report)));
+        table, nowNanos, report -> endpoint.testIfOpen(end -> end.sink().isOver(report)));
   }
 }

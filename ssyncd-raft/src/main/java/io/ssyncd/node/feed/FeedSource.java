@@ -72,7 +72,7 @@ public final class FeedSource {
   /** Makes the source report again the local records that the replicated state lacks. */
   void resync() {
     log.info("{}: Comparing the local records with the replicated state again.", feed);
-    endpoint.invoke(end -> end.source().resync());
+    endpoint.runIfOpen(end -> end.source().resync());
   }
 
   public boolean isIngesting() {
@@ -84,11 +84,11 @@ public final class FeedSource {
    * SessionSource#supportsStandby}.
    */
   public boolean supportsStandby() {
-    return endpoint.test(end -> end.source().supportsStandby());
+    return endpoint.testIfOpen(end -> end.source().supportsStandby());
   }
 
   SessionSource.SourceStatus status() {
-    return endpoint.query(end -> end.source().status(), DISCONNECTED);
+    return endpoint.queryOrFallback(end -> end.source().status(), DISCONNECTED);
   }
 
   boolean isConnected() {
@@ -113,7 +113,7 @@ public final class FeedSource {
    * SessionSource#isDeaf}.
    */
   boolean sendsNoEvents() {
-    return endpoint.test(end -> end.source().isDeaf());
+    return endpoint.testIfOpen(end -> end.source().isDeaf());
   }
 
   /** Returns the number of changes that the source has seen, whatever caused them. */
@@ -123,6 +123,6 @@ public final class FeedSource {
 
   /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
   long clientChangeCount() {
-    return endpoint.query(end -> end.source().traffic(), 0L);
+    return endpoint.queryOrFallback(end -> end.source().traffic(), 0L);
   }
 }

@@ -31,7 +31,7 @@ public final class FeedWriter {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   /** Why a sink is written. This determines how an unfinished write is reported. */
-  public enum Purpose {
+  public enum WriteTrigger {
     /** A new leader's write, which is retried until it succeeds or the term ends. */
     PROMOTION,
     /**
@@ -89,14 +89,15 @@ public final class FeedWriter {
    * result. Nothing is written once the write's fence reports that writing is no longer permitted,
    * for example after a loss of leadership.
    */
-  public CancellableTask<List<ScopeReport>> write(WriteOrder order, Purpose purpose) {
-    CancellableTask<List<ScopeReport>> write = CancellableTask.of(() -> writeNow(order));
+  public CancellableTask<List<ScopeReport>> write(WriteOrder order, WriteTrigger purpose) {
+    CancellableTask<List<ScopeReport>> write =
+        CancellableTask.of(() -> writeOnCurrentThread(order));
     NodeLoop.Timer deadline =
         timer.schedule(
             timeout,
             () ->
                 write.cancelWithTimeout("the write timed out after " + timeout.toSeconds() + " s"));
-    if (purpose == Purpose.PROMOTION) {
+    if (purpose == WriteTrigger.PROMOTION) {
       health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
@@ -117,7 +118,7 @@ public final class FeedWriter {
             }));
   }
 
-  private List<ScopeReport> writeNow(WriteOrder order)
+  private List<ScopeReport> writeOnCurrentThread(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Endpoint end = endpoint.requireOpen();
     if (!order.fence().holds()) {
@@ -128,10 +129,10 @@ public final class FeedWriter {
     if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
-    if (sink.isUnwritten()) {
+    if (sink.isProxyEmptyAfterRestart()) {
       backlog.onContentsLost();
     }
-    SinkBacklog.Write write = backlog.onWriteStarted(System.nanoTime());
+    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(System.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
       long records = reports.stream().mapToLong(ScopeReport::applied).sum();
@@ -148,7 +149,7 @@ public final class FeedWriter {
    * remaining records.
    */
   private void recordUnfinishedWrite(
-      CancellableTask<?> write, WriteOrder order, Purpose purpose, Throwable error) {
+      CancellableTask<?> write, WriteOrder order, WriteTrigger purpose, Throwable error) {
     String text = FailureCause.messageOf(error);
     boolean cancelled = error instanceof FencedException || error instanceof InterruptedException;
     if (cancelled) {
@@ -159,10 +160,10 @@ public final class FeedWriter {
     } else if (health.isNewError(text)) {
       log.info("{}: The replicated records could not be restored on this host: {}", feed, text);
     }
-    if (order.dryRun() || (cancelled && purpose == Purpose.STANDBY_SYNC)) {
+    if (order.dryRun() || (cancelled && purpose == WriteTrigger.STANDBY_SYNC)) {
       return;
     }
-    if (cancelled || purpose == Purpose.OPERATOR) {
+    if (cancelled || purpose == WriteTrigger.OPERATOR) {
       health.onWriteAborted(write, text);
     } else {
       health.onWriteFailed(write, text);
@@ -182,12 +183,12 @@ public final class FeedWriter {
   /** Queues an operation behind the pending writes. */
   public <T> CompletableFuture<T> submit(Operation<T> operation) {
     return tasks
-        .submit(CancellableTask.uninterruptible(() -> operation.apply(endpoint.requireOpen())))
+        .submit(CancellableTask.ofUninterruptible(() -> operation.apply(endpoint.requireOpen())))
         .result();
   }
 
   /** Returns whether a write is in progress or finished within the given time. */
-  boolean wroteWithin(Duration time) {
+  boolean isWritingOrWroteWithin(Duration time) {
     Instant last = health.status().lastWrite();
     return tasks.isBusy() || (last != null && last.plus(time).isAfter(Instant.now()));
   }
@@ -199,7 +200,7 @@ public final class FeedWriter {
   void close(Runnable onClosed) {
     tasks.close(
         () -> {
-          endpoint.invoke(
+          endpoint.runIfOpen(
               end -> {
                 end.close();
                 log.info("Replication of {} has stopped on this member.", feed);

@@ -67,14 +67,14 @@ public final class FollowerTrafficDetector {
     warning =
         merged.isEmpty() && lost.isEmpty()
             ? null
-            : WarningCatalogue.FOLLOWER_TRAFFIC.with(
+            : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's Pound, but another member is the leader."
-                    + describeFarms(merged, "are being forwarded to the leader")
-                    + describeFarms(lost, "are not being replicated")
+                    + describeSessionStatusOfFarms(merged, "are being forwarded to the leader")
+                    + describeSessionStatusOfFarms(lost, "are not being replicated")
                     + " Check which host holds the VIP.");
   }
 
-  private static String describeFarms(TreeSet<String> farms, String fate) {
+  private static String describeSessionStatusOfFarms(TreeSet<String> farms, String fate) {
     return farms.isEmpty() ? "" : " The sessions of " + String.join(", ", farms) + " " + fate + ".";
   }
 
@@ -88,7 +88,7 @@ public final class FollowerTrafficDetector {
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null
         && events > before.events()
-        && (standby || !local.writer().wroteWithin(window))) {
+        && (standby || !local.writer().isWritingOrWroteWithin(window))) {
       now = new TrafficSample(events, before.windows() + 1);
     }
     samples.put(local.feed(), now);

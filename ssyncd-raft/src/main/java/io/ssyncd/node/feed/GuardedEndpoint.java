@@ -58,7 +58,7 @@ final class GuardedEndpoint {
   }
 
   /** Returns the query's result, or {@code fallback} if the endpoint is missing or throws. */
-  <T> T query(Function<Endpoint, T> query, T fallback) {
+  <T> T queryOrFallback(Function<Endpoint, T> query, T fallback) {
     try {
       return endpoint == null ? fallback : query.apply(endpoint);
     } catch (RuntimeException | LinkageError e) {
@@ -68,14 +68,14 @@ final class GuardedEndpoint {
   }
 
   /** Evaluates the condition. The result is false if the endpoint is missing or throws. */
-  boolean test(Predicate<Endpoint> condition) {
-    return query(condition::test, /* fallback= */ false);
+  boolean testIfOpen(Predicate<Endpoint> condition) {
+    return queryOrFallback(condition::test, /* fallback= */ false);
   }
 
   /** Runs the action unless the endpoint is missing. */
-  void invoke(Consumer<Endpoint> action) {
+  void runIfOpen(Consumer<Endpoint> action) {
     boolean unused =
-        test(
+        testIfOpen(
             end -> {
               action.accept(end);
               return true;

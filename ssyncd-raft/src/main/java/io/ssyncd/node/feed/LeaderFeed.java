@@ -51,7 +51,7 @@ public final class LeaderFeed {
   private final ProxyRestartBackoff restartBackoff;
   private final MergedRecordWriter merged;
 
-  private Phase phase = Phase.WAITING;
+  private PromotionPhase phase = PromotionPhase.WAITING;
   private boolean writeAttempted;
   private int mismatches;
   private long writeStartNanos;
@@ -59,7 +59,7 @@ public final class LeaderFeed {
   private @Nullable CancellableTask<?> write;
 
   /** The progress of one farm or record kind from the initial write to ingest. */
-  enum Phase {
+  enum PromotionPhase {
     /** The write waits for the record kinds that come earlier in the configured order. */
     WAITING,
     /** The replicated records are being written to Pound or the kernel. */
@@ -101,7 +101,7 @@ public final class LeaderFeed {
     this.intake =
         new FeedIntake(
             local.feed().toString(),
-            local.feed().kind().isProxy() ? table : LocalTimeTableView.ofLeader(table),
+            local.feed().kind().isProxy() ? table : LocalTimeTableView.createForLeader(table),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::onChangesQueued,
@@ -115,7 +115,7 @@ public final class LeaderFeed {
             localTimeTable,
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
-            this::isWritten);
+            this::areRecordsRestored);
     intake.setUncommittedRecordHandler(local.standbyController()::requeue);
     ingest.add(intake);
   }
@@ -124,15 +124,15 @@ public final class LeaderFeed {
     return local.feed();
   }
 
-  FeedIntake intake() {
+  FeedIntake ingestQueue() {
     return intake;
   }
 
-  MergedRecordWriter mergedWriter() {
+  MergedRecordWriter forwardedRecordWriter() {
     return merged;
   }
 
-  Phase phase() {
+  PromotionPhase phase() {
     return phase;
   }
 
@@ -142,32 +142,34 @@ public final class LeaderFeed {
    */
   boolean isWriteAttemptedOrOverdue(Duration timeout) {
     return writeAttempted
-        || phase == Phase.WRITTEN
-        || phase == Phase.INGESTING
-        || phase != Phase.WAITING && System.nanoTime() - writeStartNanos > timeout.toNanos();
+        || phase == PromotionPhase.WRITTEN
+        || phase == PromotionPhase.INGESTING
+        || phase != PromotionPhase.WAITING
+            && System.nanoTime() - writeStartNanos > timeout.toNanos();
   }
 
   /** Returns whether the replicated records were written to the sink in this term. */
-  boolean isWritten() {
-    return phase == Phase.WRITTEN || phase == Phase.INGESTING;
+  boolean areRecordsRestored() {
+    return phase == PromotionPhase.WRITTEN || phase == PromotionPhase.INGESTING;
   }
 
   /** Marks the sink as written. Used for record kinds that {@code promotion.write} excludes. */
   void skipWrite() {
-    phase = Phase.WRITTEN;
+    phase = PromotionPhase.WRITTEN;
   }
 
   /** Starts writing the replicated records to the sink. */
-  void write() {
-    if (phase == Phase.WAITING) {
+  void startRestoringRecords() {
+    if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
     }
-    phase = Phase.WRITING;
+    phase = PromotionPhase.WRITING;
     CancellableTask<List<ScopeReport>> now =
         local
             .writer()
             .write(
-                WriteOrder.ofPromotion(localTimeTable, leaderTerm), FeedWriter.Purpose.PROMOTION);
+                WriteOrder.ofPromotion(localTimeTable, leaderTerm),
+                FeedWriter.WriteTrigger.PROMOTION);
     write = now;
     var unused =
         now.result()
@@ -175,7 +177,7 @@ public final class LeaderFeed {
   }
 
   private void onWriteEnded(CancellableTask<?> which, @Nullable List<ScopeReport> reports) {
-    if (which != write || phase != Phase.WRITING) {
+    if (which != write || phase != PromotionPhase.WRITING) {
       return;
     }
     write = null;
@@ -186,15 +188,15 @@ public final class LeaderFeed {
       scheduleRetry();
     } else {
       retry.reset();
-      phase = Phase.WRITTEN;
-      merged.flush();
+      phase = PromotionPhase.WRITTEN;
+      merged.startWriteIfPending();
     }
     onPhaseChange.run();
   }
 
   private void scheduleRetry() {
-    phase = Phase.RETRYING;
-    loop.schedule(retry.next(), this::retryWrite);
+    phase = PromotionPhase.RETRYING;
+    loop.schedule(retry.nextDelay(), this::retryWrite);
   }
 
   /**
@@ -202,11 +204,11 @@ public final class LeaderFeed {
    * another retry instead.
    */
   private void retryWrite() {
-    if (phase != Phase.RETRYING) {
+    if (phase != PromotionPhase.RETRYING) {
       return;
     }
     if (leaderTerm.holds()) {
-      write();
+      startRestoringRecords();
     } else {
       scheduleRetry();
     }
@@ -214,11 +216,13 @@ public final class LeaderFeed {
 
   /** Starts ingesting local changes if the sink has been written and ingest is not running yet. */
   void startIngest() {
-    if (phase != Phase.WRITTEN || rebasingTimestamps || !ensureLocalTimestamps()) {
+    if (phase != PromotionPhase.WRITTEN
+        || rebasingTimestamps
+        || !checkOrStartTimestampConversion()) {
       return;
     }
     if (local.source().start(intake)) {
-      phase = Phase.INGESTING;
+      phase = PromotionPhase.INGESTING;
     } else {
       scheduleRetry();
     }
@@ -228,8 +232,8 @@ public final class LeaderFeed {
    * Returns whether the replicated timestamps use this host's clock. If not, starts converting
    * them.
    */
-  private boolean ensureLocalTimestamps() {
-    if (feed().kind().isProxy() || rebase.adoptLocalClockIfInSync()) {
+  private boolean checkOrStartTimestampConversion() {
+    if (feed().kind().isProxy() || rebase.switchToLocalClockIfOffsetIsZero()) {
       return true;
     }
     rebasingTimestamps = true;
@@ -246,9 +250,9 @@ public final class LeaderFeed {
 
   /** Pauses ingest. Changes that are already queued are still proposed. */
   void pauseIngest() {
-    if (phase == Phase.INGESTING) {
+    if (phase == PromotionPhase.INGESTING) {
       local.source().stop();
-      phase = Phase.WRITTEN;
+      phase = PromotionPhase.WRITTEN;
     }
   }
 
@@ -257,7 +261,7 @@ public final class LeaderFeed {
    * differences. Called when changes were dropped and there is space for them again.
    */
   void resync() {
-    if (phase == Phase.INGESTING) {
+    if (phase == PromotionPhase.INGESTING) {
       local.source().resync();
     }
   }
@@ -266,12 +270,12 @@ public final class LeaderFeed {
   private void onProxyRestarted() {
     // Restore the sessions even if replication of local changes is paused (phase WRITTEN).
     // Otherwise replication would later resume from an empty proxy.
-    if (phase != Phase.INGESTING && phase != Phase.WRITTEN) {
+    if (phase != PromotionPhase.INGESTING && phase != PromotionPhase.WRITTEN) {
       return;
     }
     local.source().stop();
     local.backlog().onContentsLost();
-    phase = Phase.RETRYING;
+    phase = PromotionPhase.RETRYING;
     Duration pause = restartBackoff.nextDelay(System.nanoTime());
     log.info(
         "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
@@ -291,10 +295,10 @@ public final class LeaderFeed {
    * @return a future that completes when the write has ended
    */
   CompletableFuture<Void> stop() {
-    if (phase == Phase.INGESTING) {
+    if (phase == PromotionPhase.INGESTING) {
       local.source().stop();
     }
-    phase = Phase.STOPPED;
+    phase = PromotionPhase.STOPPED;
     ingest.remove(intake);
     CancellableTask<?> now = write;
     write = null;
@@ -307,7 +311,7 @@ public final class LeaderFeed {
         : now.result().handle((reports, error) -> null);
   }
 
-  long countNotRestored() {
-    return local.health().countNotRestored();
+  long countUnrestoredRecords() {
+    return local.health().countUnrestoredRecords();
   }
 }

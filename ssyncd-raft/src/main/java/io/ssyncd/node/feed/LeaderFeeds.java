@@ -88,9 +88,9 @@ public final class LeaderFeeds {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
-      if (feed.phase() == LeaderFeed.Phase.WAITING
+      if (feed.phase() == LeaderFeed.PromotionPhase.WAITING
           && order.indexOf(feed.feed().kind()) <= currentKindIndex) {
-        feed.write();
+        feed.startRestoringRecords();
       }
     }
   }
@@ -102,18 +102,19 @@ public final class LeaderFeeds {
   }
 
   /** Returns whether every sink has been written in this term. */
-  public boolean areAllWritten() {
-    return feeds.values().stream().allMatch(LeaderFeed::isWritten);
+  public boolean areAllSinksWritten() {
+    return feeds.values().stream().allMatch(LeaderFeed::areRecordsRestored);
   }
 
   /** Returns how many records the last writes refused or read back with another value. */
-  public long countNotRestored() {
-    return feeds.values().stream().mapToLong(LeaderFeed::countNotRestored).sum();
+  public long countUnrestoredRecords() {
+    return feeds.values().stream().mapToLong(LeaderFeed::countUnrestoredRecords).sum();
   }
 
   /** Returns whether local changes are being ingested from at least one source. */
   public boolean isAnyIngesting() {
-    return feeds.values().stream().anyMatch(feed -> feed.phase() == LeaderFeed.Phase.INGESTING);
+    return feeds.values().stream()
+        .anyMatch(feed -> feed.phase() == LeaderFeed.PromotionPhase.INGESTING);
   }
 
   /** Starts ingest for every feed whose sink has been written, or pauses ingest for all feeds. */
@@ -128,9 +129,9 @@ public final class LeaderFeeds {
   }
 
   /** Requests a full resync from the source whose ingest queue has drained after an overflow. */
-  public void resync(FeedIntake intake) {
+  public void resyncSourceOfQueue(FeedIntake intake) {
     for (LeaderFeed feed : feeds.values()) {
-      if (feed.intake().equals(intake)) {
+      if (feed.ingestQueue().equals(intake)) {
         feed.resync();
       }
     }
@@ -143,7 +144,8 @@ public final class LeaderFeeds {
    */
   public void resyncRejectedRecords(TableLimits limits) {
     for (LeaderFeed feed : feeds.values()) {
-      if (limits.isBelowLowWatermark(feed.feed().kind()) && feed.intake().getAndClearRefused()) {
+      if (limits.isBelowLowWatermark(feed.feed().kind())
+          && feed.ingestQueue().getAndClearRecordLimitHit()) {
         feed.resync();
       }
     }
@@ -163,7 +165,7 @@ public final class LeaderFeeds {
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     boolean full =
         feeds.values().stream()
-            .filter(feed -> feed.mergedWriter().isFull())
+            .filter(feed -> feed.forwardedRecordWriter().isFull())
             .anyMatch(
                 feed -> records.stream().anyMatch(each -> feed.feed().covers(each.key().scope())));
     if (full) {
@@ -176,7 +178,7 @@ public final class LeaderFeeds {
               if (committed) {
                 feeds.values().stream()
                     .filter(feed -> order.contains(feed.feed().kind()))
-                    .forEach(feed -> feed.mergedWriter().add(records));
+                    .forEach(feed -> feed.forwardedRecordWriter().queueForwardedRecords(records));
               }
               return committed;
             },
@@ -186,10 +188,10 @@ public final class LeaderFeeds {
   /**
    * Returns a future that completes when all changes that the sources have reported are committed.
    */
-  public CompletableFuture<Void> whenCommitted() {
+  public CompletableFuture<Void> whenPendingChangesCommitted() {
     return CompletableFuture.allOf(
         feeds.values().stream()
-            .map(feed -> ingest.whenDrained(feed.intake()))
+            .map(feed -> ingest.whenDrained(feed.ingestQueue()))
             .toArray(CompletableFuture[]::new));
   }
 

@@ -125,12 +125,12 @@ public final class LocalFeed {
    * or throws an exception, which is logged.
    */
   public <T> T queryEndpoint(Function<Endpoint, T> query, T fallback) {
-    return endpoint.query(query, fallback);
+    return endpoint.queryOrFallback(query, fallback);
   }
 
   /** Runs a non-blocking action on the endpoint if it is open, and logs any exception. */
   public void invokeEndpoint(Consumer<Endpoint> action) {
-    endpoint.invoke(action);
+    endpoint.runIfOpen(action);
   }
 
   /** Returns a warning if Pound or the kernel would reject the replicated records, or null. */
@@ -158,17 +158,17 @@ public final class LocalFeed {
   public List<Warning> warnings() {
     if (!endpoint.isOpen()) {
       return List.of(
-          WarningCatalogue.FEED_REFUSED.with(
+          WarningCatalogue.FEED_REFUSED.createWarning(
               "Replication of " + feed + " cannot be started on this host: " + openError));
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.warning()).forEach(all::add);
     if (counters.hadOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
       all.add(
-          WarningCatalogue.UNFIT_CHANGES.with(
+          WarningCatalogue.UNFIT_CHANGES.createWarning(
               feed
                   + ": "
-                  + counters.oversizedChanges()
+                  + counters.oversizedChangeCount()
                   + " changes were too large for a log entry and were not replicated."));
     }
     all.addAll(source.status().warnings());

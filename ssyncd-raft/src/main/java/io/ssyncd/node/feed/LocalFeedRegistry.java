@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Opens and closes the local endpoint of each replicated farm and record kind: those configured or
  * started by an operator, minus those stopped. Endpoints are open on every balancer, regardless of
- * its role. Confined to the node thread, except for {@link #all}, {@link #isSecret}, {@link
+ * its role. Confined to the node thread, except for {@link #activeFeeds}, {@link #isSecret}, {@link
  * #describeMissingRecords}, {@link #warning} and the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
@@ -116,7 +116,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** Returns the farms and record kinds named in the configuration. */
-  public List<Feed> configured() {
+  public List<Feed> configuredFeeds() {
     return configured;
   }
 
@@ -137,7 +137,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** Returns all active feeds in sorted order, including those whose endpoint failed to open. */
-  public List<LocalFeed> all() {
+  public List<LocalFeed> activeFeeds() {
     return publishedFeeds;
   }
 
@@ -278,7 +278,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isWrittenAsOtherKind);
+        endpoint.takenInElsewhere(this::isConvertedToOtherKindOnPromotion);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -301,17 +301,17 @@ public final class LocalFeedRegistry implements HostRecords {
   boolean isWrittenOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isWrittenAsOtherKind(scope);
+        || isConvertedToOtherKindOnPromotion(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isWrittenAsOtherKind(Scope scope) {
+  private boolean isConvertedToOtherKindOnPromotion(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
-        .anyMatch(local -> !local.feed().covers(scope) && local.sink().accepts(scope));
+        .anyMatch(local -> !local.feed().covers(scope) && local.sink().writesRecordsOf(scope));
   }
 
   /**
@@ -354,7 +354,7 @@ public final class LocalFeedRegistry implements HostRecords {
     int over = excessFeedCount;
     return over == 0
         ? null
-        : WarningCatalogue.TOO_MANY_FEEDS.with(
+        : WarningCatalogue.TOO_MANY_FEEDS.createWarning(
             "This member can replicate at most "
                 + MAX_FEEDS
                 + " farms and record kinds. "

@@ -68,7 +68,7 @@ final class MergedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standbyController().setUnwrittenMergeCounter(this::countUnwrittenRecords);
+    local.standbyController().setUnwrittenForwardedRecordCounter(this::countUnwrittenRecords);
   }
 
   /**
@@ -78,7 +78,7 @@ final class MergedRecordWriter {
    * catching up forever.
    */
   private long countUnwrittenRecords() {
-    return leaderTerm.isOver() || pollScheduled ? 0 : pending.size() + recordsInFlight;
+    return leaderTerm.hasEnded() || pollScheduled ? 0 : pending.size() + recordsInFlight;
   }
 
   /**
@@ -90,17 +90,17 @@ final class MergedRecordWriter {
   }
 
   /** Queues the records that belong in this sink, and starts a write if possible. */
-  void add(List<SessionRecord> merged) {
+  void queueForwardedRecords(List<SessionRecord> merged) {
     for (SessionRecord record : merged) {
-      if (local.sink().accepts(record.key().scope())) {
+      if (local.sink().writesRecordsOf(record.key().scope())) {
         pending.add(record.key());
       }
     }
-    flush();
+    startWriteIfPending();
   }
 
   /** Starts a write if records are pending and the sink is free. */
-  void flush() {
+  void startWriteIfPending() {
     if (busy || pending.isEmpty() || !initialWriteDone.getAsBoolean()) {
       return;
     }
@@ -136,7 +136,7 @@ final class MergedRecordWriter {
 
   private void retryThrottledWrite() {
     pollScheduled = false;
-    flush();
+    startWriteIfPending();
   }
 
   /** Writes the records with the given keys and returns how long the write took. */
@@ -172,7 +172,7 @@ final class MergedRecordWriter {
     } else {
       retry.reset();
     }
-    if (error != null && !failing && !leaderTerm.isOver()) {
+    if (error != null && !failing && !leaderTerm.hasEnded()) {
       log.warn(
           "{}: {} sessions received from a standby could not be written to Pound. The write will be"
               + " retried. Cause: {}",
@@ -183,10 +183,10 @@ final class MergedRecordWriter {
     failing = error != null;
     NodeLoop.Timer unused =
         loop.schedule(
-            took == null ? retry.next() : took,
+            took == null ? retry.nextDelay() : took,
             () -> {
               busy = false;
-              flush();
+              startWriteIfPending();
             });
   }
 }

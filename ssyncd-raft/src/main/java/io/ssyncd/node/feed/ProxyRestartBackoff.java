@@ -32,6 +32,6 @@ final class ProxyRestartBackoff {
       backoff.reset();
       return Duration.ZERO;
     }
-    return backoff.next();
+    return backoff.nextDelay();
   }
 }

@@ -68,7 +68,7 @@ final class SinkBacklog {
 
   private long refills;
 
-  private @Nullable Write running;
+  private @Nullable CountersAtWriteStart running;
 
   /**
    * The time at which the running write had sent all records and began to verify them; null before
@@ -85,7 +85,7 @@ final class SinkBacklog {
    * @param changes the number of changes to the replicated records so far
    * @param losses how many times Pound or the kernel has lost all its records so far
    */
-  record Write(long changes, long losses, long startNanos) {}
+  record CountersAtWriteStart(long changes, long losses, long startNanos) {}
 
   SinkBacklog(Feed feed) {
     recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
@@ -118,8 +118,8 @@ final class SinkBacklog {
     written = changes;
   }
 
-  synchronized Write onWriteStarted(long nowNanos) {
-    Write write = new Write(changes, losses, nowNanos);
+  synchronized CountersAtWriteStart onWriteStarted(long nowNanos) {
+    CountersAtWriteStart write = new CountersAtWriteStart(changes, losses, nowNanos);
     running = write;
     writtenNanos = null;
     return write;
@@ -130,19 +130,19 @@ final class SinkBacklog {
    *
    * @param records the number of records that were written
    */
-  synchronized void onWriteSucceeded(Write write, long records, long nowNanos) {
+  synchronized void onWriteSucceeded(CountersAtWriteStart write, long records, long nowNanos) {
     written = Math.max(written, write.changes());
     refills = Math.max(refills, write.losses());
     if (records > 0) {
       // Exclude the time spent reading the records back for verification, because a failover does
       // not wait for that step.
       long endNanos = writtenNanos == null ? nowNanos : writtenNanos;
-      addSample(records, (endNanos - write.startNanos()) / records);
+      updateWriteTimeEstimate(records, (endNanos - write.startNanos()) / records);
     }
   }
 
   /** Updates the estimated write time per record. A large write counts as several samples. */
-  private void addSample(long records, long nanosPerRecord) {
+  private void updateWriteTimeEstimate(long records, long nanosPerRecord) {
     long weight = Math.max(records / SAMPLE_RECORDS, nanosPerRecord < recordNanos ? 1 : 0);
     for (int i = 0; i < Math.min(weight, SAMPLES); i++) {
       samples[nextSample] = nanosPerRecord;
@@ -183,7 +183,7 @@ final class SinkBacklog {
    */
   synchronized Readiness readiness(long total, OptionalLong left, long nowNanos) {
     boolean refilling = refills < losses;
-    Write write = running;
+    CountersAtWriteStart write = running;
     if (write != null
         && writtenNanos == null
         && left.orElse(1) == 0

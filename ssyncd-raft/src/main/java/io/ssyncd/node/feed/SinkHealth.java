@@ -108,20 +108,20 @@ public final class SinkHealth {
     if (!fullWrite && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
       return;
     }
-    reports = fullWrite ? now : mergeReports(now);
+    reports = fullWrite ? now : mergeWithEarlierReports(now);
     lastWrite = Instant.now();
     lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
     transitionAfterWrite(complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
-    logRefusals();
+    logUnrestoredRecordsIfReasonsChanged();
   }
 
   /**
    * Logs a warning about records that could not be restored, but only when the set of reasons
    * changes, because a standby repeats its writes continuously.
    */
-  private void logRefusals() {
+  private void logUnrestoredRecordsIfReasonsChanged() {
     Set<String> reasons = new TreeSet<>();
     for (ScopeReport report : reports) {
       report
@@ -137,7 +137,7 @@ public final class SinkHealth {
       }
     }
     if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
-      long count = countNotRestored();
+      long count = countUnrestoredRecords();
       log.warn(
           "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
               + " Run ssyncdctl write all --dry-run for details.",
@@ -150,7 +150,7 @@ public final class SinkHealth {
   }
 
   /** Returns how many records the last write refused or read back with another value. */
-  synchronized long countNotRestored() {
+  synchronized long countUnrestoredRecords() {
     return reports.stream().mapToLong(report -> report.refused() + report.mismatched()).sum();
   }
 
@@ -159,7 +159,7 @@ public final class SinkHealth {
     return !error.equals(lastError);
   }
 
-  private List<ScopeReport> mergeReports(List<ScopeReport> now) {
+  private List<ScopeReport> mergeWithEarlierReports(List<ScopeReport> now) {
     SortedMap<Scope, ScopeReport> all = new TreeMap<>();
     reports.forEach(each -> all.put(each.scope(), each));
     now.forEach(each -> all.put(each.scope(), each));
@@ -237,12 +237,12 @@ public final class SinkHealth {
   /** Returns a warning if the last write failed or was incomplete, or null. */
   synchronized @Nullable Warning warning() {
     if (state == SinkState.FAILED) {
-      return WarningCatalogue.SINK_FAILED.with(
+      return WarningCatalogue.SINK_FAILED.createWarning(
           "The records of " + feed + " could not be restored on this host: " + lastError);
     }
     return state != SinkState.PARTIAL
         ? null
-        : WarningCatalogue.SINK_PARTIAL.with(
+        : WarningCatalogue.SINK_PARTIAL.createWarning(
             feed
                 + ": The last write to Pound or the kernel was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()

@@ -53,7 +53,7 @@ public final class SourceStandbyController {
     List<Figure> metrics();
   }
 
-  private enum Mode {
+  private enum SourceMode {
     STOPPED,
     STANDBY,
     INGESTING
@@ -61,7 +61,7 @@ public final class SourceStandbyController {
 
   private final LocalFeed local;
   private volatile @Nullable ForwardingQueue queue;
-  private Mode mode = Mode.STOPPED;
+  private SourceMode mode = SourceMode.STOPPED;
   private LongSupplier unwrittenMerges = () -> 0;
   private long lastDrainedNanos = System.nanoTime();
   private boolean vipKnown;
@@ -89,9 +89,9 @@ public final class SourceStandbyController {
 
   /** Starts or stops standby mode; to be called several times a second. */
   public void tick(VipWatch vip) {
-    vipKnown = vip.isKnown();
+    vipKnown = vip.isVipLocationKnown();
     ForwardingQueue to = queue;
-    if (to == null || mode == Mode.INGESTING) {
+    if (to == null || mode == SourceMode.INGESTING) {
       return;
     }
     long now = System.nanoTime();
@@ -101,10 +101,10 @@ public final class SourceStandbyController {
       neededUntilNanos = now + LINGER.toNanos();
     }
     boolean needed = now - neededUntilNanos < 0;
-    if (needed && mode == Mode.STOPPED) {
+    if (needed && mode == SourceMode.STOPPED) {
       startStandbyMode(to);
-    } else if (!needed && mode == Mode.STANDBY) {
-      mode = Mode.STOPPED;
+    } else if (!needed && mode == SourceMode.STANDBY) {
+      mode = SourceMode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
     }
   }
@@ -113,7 +113,7 @@ public final class SourceStandbyController {
    * Sets the supplier of the number of forwarded records that this leader has committed but not yet
    * written to its proxy or kernel.
    */
-  void setUnwrittenMergeCounter(LongSupplier count) {
+  void setUnwrittenForwardedRecordCounter(LongSupplier count) {
     unwrittenMerges = count;
   }
 
@@ -141,7 +141,7 @@ public final class SourceStandbyController {
   }
 
   void onIngestStarted() {
-    switchMode(Mode.INGESTING);
+    switchMode(SourceMode.INGESTING);
   }
 
   /**
@@ -152,7 +152,7 @@ public final class SourceStandbyController {
   void onIngestStopped() {
     ForwardingQueue to = queue;
     if (to == null) {
-      mode = Mode.STOPPED;
+      mode = SourceMode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
     } else {
       neededUntilNanos = System.nanoTime() + LINGER.toNanos();
@@ -161,12 +161,12 @@ public final class SourceStandbyController {
   }
 
   private void startStandbyMode(ForwardingQueue to) {
-    switchMode(Mode.STANDBY);
+    switchMode(SourceMode.STANDBY);
     local.invokeEndpoint(end -> end.source().startStandby(to, sinceMs));
   }
 
-  private void switchMode(Mode next) {
-    if (mode == Mode.STOPPED) {
+  private void switchMode(SourceMode next) {
+    if (mode == SourceMode.STOPPED) {
       HostClock clock = HostClock.system();
       long nowMs = local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
       sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();

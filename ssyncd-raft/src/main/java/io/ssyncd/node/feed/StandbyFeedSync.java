@@ -94,7 +94,7 @@ final class StandbyFeedSync {
   synchronized void onChanged(Set<Scope> scopes) {
     changeCount++;
     fullSyncNeeded |= scopes.isEmpty();
-    markDirty(scopes);
+    markScopesForNextWrite(scopes);
   }
 
   /**
@@ -107,11 +107,11 @@ final class StandbyFeedSync {
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
-      markDirty(scopes);
+      markScopesForNextWrite(scopes);
     }
   }
 
-  private void markDirty(Set<Scope> scopes) {
+  private void markScopesForNextWrite(Set<Scope> scopes) {
     dirtyScopes.addAll(scopes);
     fullSyncNeeded |= dirtyScopes.size() > MAX_DIRTY_SCOPES;
     if (fullSyncNeeded) {
@@ -120,7 +120,7 @@ final class StandbyFeedSync {
   }
 
   /** Returns the number of log entries whose changes have not been written to the sink. */
-  synchronized long lagEntries() {
+  synchronized long countUnwrittenLogEntries() {
     return changeCount - writtenChangeCount;
   }
 
@@ -151,7 +151,7 @@ final class StandbyFeedSync {
             ? WriteOrder.ofServing(table, scopes, fence)
             : WriteOrder.ofStandbySync(table, scopes, fence);
     CancellableTask<List<ScopeReport>> now =
-        local.writer().write(order, FeedWriter.Purpose.STANDBY_SYNC);
+        local.writer().write(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
     write = now;
     return now;
   }
@@ -187,7 +187,7 @@ final class StandbyFeedSync {
       retry.reset();
     }
     mayWriteEarly = reports != null && pause.compareTo(Readiness.MAX_DELAY) <= 0;
-    dueNanos = System.nanoTime() + (reports == null ? retry.next() : pause).toNanos();
+    dueNanos = System.nanoTime() + (reports == null ? retry.nextDelay() : pause).toNanos();
   }
 
   /** Updates the count of client events and returns whether it changed within the given window. */
@@ -216,6 +216,7 @@ final class StandbyFeedSync {
 
   /** Returns the standby sync status for display. Thread-safe. */
   synchronized FollowedSinks.Sink status() {
-    return new FollowedSinks.Sink(local.feed(), lagEntries(), writes, records, pauseReason);
+    return new FollowedSinks.Sink(
+        local.feed(), countUnwrittenLogEntries(), writes, records, pauseReason);
   }
 }

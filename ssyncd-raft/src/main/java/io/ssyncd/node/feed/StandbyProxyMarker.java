@@ -43,11 +43,11 @@ public final class StandbyProxyMarker {
   void markProxiesRunOnStandby() {
     if (!set) {
       set = true;
-      writer.execute(this::write);
+      writer.execute(this::writeMarkerFile);
     }
   }
 
-  private void write() {
+  private void writeMarkerFile() {
     try {
       OwnFiles.write(
           file,

@@ -155,8 +155,8 @@ public final class StandbySyncScheduler implements TableListener {
         local.health().resetIfInState(SinkState.FAILED);
       }
       feed.onEmptied(local.sink().pollEmptiedScopes(), now);
-      if (why == null && feed.isDue(now) && budget.isAvailable(now)) {
-        write(feed, serving != null);
+      if (why == null && feed.isDue(now) && budget.mayStartNextTask(now)) {
+        startStandbySyncWrite(feed, serving != null);
       }
     }
   }
@@ -164,7 +164,9 @@ public final class StandbySyncScheduler implements TableListener {
   /** Updates the set of synchronised feeds. A newly added feed starts with a full sync. */
   private void updateSynchronisedFeeds() {
     List<LocalFeed> open =
-        feeds.all().stream().filter(local -> local.isOpen() && config.keeps(local.feed())).toList();
+        feeds.activeFeeds().stream()
+            .filter(local -> local.isOpen() && config.keeps(local.feed()))
+            .toList();
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
       feedSyncs.computeIfAbsent(
@@ -193,12 +195,12 @@ public final class StandbySyncScheduler implements TableListener {
     // A recent leader may still have clients, unless the VIP is known to be on another host.
     boolean led =
         lastLeaderNanos != null && nowNanos - lastLeaderNanos < SERVING_GRACE_PERIOD.toNanos();
-    return led && where.mayBeHere()
+    return led && where.mayHoldVip()
         ? "this member was the leader a moment ago and may still receive client traffic"
         : null;
   }
 
-  private void write(StandbyFeedSync feed, boolean serving) {
+  private void startStandbySyncWrite(StandbyFeedSync feed, boolean serving) {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(table, new StandbySyncFence(feed, serving), serving);
     if (!following) {
@@ -263,7 +265,7 @@ public final class StandbySyncScheduler implements TableListener {
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
       // Track changes in every role, because the write after an election relies on them.
-      feeds.all().forEach(local -> local.sink().onRecordsChanged(mutations));
+      feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
@@ -273,7 +275,7 @@ public final class StandbySyncScheduler implements TableListener {
               each -> {
                 Set<Scope> its =
                     touched.stream()
-                        .filter(each.localFeed().sink()::accepts)
+                        .filter(each.localFeed().sink()::writesRecordsOf)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   each.onChanged(its);
@@ -290,12 +292,12 @@ public final class StandbySyncScheduler implements TableListener {
 
   @Override
   public void restored(long index) {
-    feeds.all().forEach(local -> local.backlog().onStateReplacedBySnapshot());
+    feeds.activeFeeds().forEach(local -> local.backlog().onStateReplacedBySnapshot());
     requestFullSync();
   }
 
   private void requestFullSync() {
-    feeds.all().forEach(local -> local.sink().onRecordsChanged(List.of()));
+    feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> each.onChanged(Set.of()));
   }
 
@@ -351,7 +353,7 @@ public final class StandbySyncScheduler implements TableListener {
             .collect(Collectors.joining("; "));
     return paused.isEmpty()
         ? null
-        : WarningCatalogue.NOT_KEPT_CURRENT.with(
+        : WarningCatalogue.NOT_KEPT_CURRENT.createWarning(
             "The standby sync on this member is paused or incomplete (" + paused + ").");
   }
 }

@@ -43,7 +43,7 @@ public final class UnrestorableRecordsCheck {
    * none or this member is a witness.
    */
   public @Nullable String describeUnrestorableRecords() {
-    SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : countByFeed();
+    SortedMap<Feed, Integer> left = witness ? new TreeMap<>() : countUnrestorableRecordsByFeed();
     if (left.isEmpty()) {
       return null;
     }
@@ -56,7 +56,7 @@ public final class UnrestorableRecordsCheck {
     return more > 0 ? named + "; and the records of " + more + " more farms" : named;
   }
 
-  private SortedMap<Feed, Integer> countByFeed() {
+  private SortedMap<Feed, Integer> countUnrestorableRecordsByFeed() {
     SortedMap<Feed, Integer> left = new TreeMap<>();
     table
         .counts()
@@ -79,14 +79,15 @@ public final class UnrestorableRecordsCheck {
    */
   public Map<String, Readiness> readiness(Predicate<String> enabledElsewhere) {
     Map<String, Readiness> subjects = new TreeMap<>();
-    countByFeed()
+    countUnrestorableRecordsByFeed()
         .forEach(
             (feed, count) -> {
               String subject = WarningSubjects.ofFeed(feed);
               boolean stopped = table.stoppedFeeds().contains(feed);
               boolean notEnabled =
                   !stopped
-                      && feeds.configured().stream().noneMatch(own -> own.kind() == feed.kind());
+                      && feeds.configuredFeeds().stream()
+                          .noneMatch(own -> own.kind() == feed.kind());
               String reason =
                   stopped
                       ? "an operator has stopped its replication"
@@ -106,10 +107,14 @@ public final class UnrestorableRecordsCheck {
     int count = left.getValue();
     Feed feed = left.getKey();
     String name = feed.kind().isProxy() ? feed.toString() : feed.kind().word();
-    return count + (count == 1 ? " record of " : " records of ") + name + ", " + reasonFor(feed);
+    return count
+        + (count == 1 ? " record of " : " records of ")
+        + name
+        + ", "
+        + explainWhyFeedIsNotRestored(feed);
   }
 
-  private String reasonFor(Feed feed) {
+  private String explainWhyFeedIsNotRestored(Feed feed) {
     if (table.stoppedFeeds().contains(feed)) {
       return "whose replication is stopped";
     }
@@ -126,7 +131,7 @@ public final class UnrestorableRecordsCheck {
     String text = describeUnrestorableRecords();
     return text == null
         ? null
-        : WarningCatalogue.NOT_WRITTEN.with(
+        : WarningCatalogue.NOT_WRITTEN.createWarning(
             "After a failover, this member would not restore " + text + ".");
   }
 }

@@ -90,7 +90,7 @@ public final class Histories {
       LogSlice slice = readNextSlice(cursor);
       if (slice.begin() != next) {
         from = slice.begin();
-        scan.restartAt(from);
+        scan.restartScanAtIndex(from);
       }
       for (LoggedEntry entry : slice.entries()) {
         try {
@@ -103,7 +103,7 @@ public final class Histories {
       }
       next = slice.next();
       if (slice.end()) {
-        return new LogHistory(from, next - 1, scan.finish(), scan.isTruncated());
+        return new LogHistory(from, next - 1, scan.buildHistories(), scan.isTruncated());
       }
     }
   }

@@ -51,14 +51,14 @@ final class HistoryScan {
     this.currentKeys = currentKeys;
     this.maxRecords = maxRecords;
     this.maxChanges = maxChanges;
-    restartAt(1);
+    restartScanAtIndex(1);
   }
 
   /**
    * Discards all collected changes and restarts the scan, because the available log begins at
    * {@code index}.
    */
-  void restartAt(long index) {
+  void restartScanAtIndex(long index) {
     replayFilter = new LogReplayFilter(index);
     logComplete = index <= 1;
     truncated = false;
@@ -146,7 +146,8 @@ final class HistoryScan {
         (key, history) -> {
           Scope its = key.scope();
           if (its.kind() == kind && (scope == null || scope.equals(its))) {
-            history.addBulkChange(new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
+            history.addClearOrRestoreChange(
+                new RecordChange(index, atMs, RecordChange.What.CLEAR, null));
           }
         });
   }
@@ -193,7 +194,8 @@ final class HistoryScan {
         (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
           if (saved != null || history.currentValue() != null) {
-            history.addBulkChange(new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
+            history.addClearOrRestoreChange(
+                new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }
         });
   }
@@ -202,7 +204,7 @@ final class HistoryScan {
     return truncated;
   }
 
-  List<RecordHistory> finish() {
+  List<RecordHistory> buildHistories() {
     List<RecordHistory> all = new ArrayList<>();
     histories.values().forEach(history -> all.addAll(history.build()));
     return all;

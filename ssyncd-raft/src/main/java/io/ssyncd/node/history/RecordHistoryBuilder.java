@@ -62,7 +62,7 @@ final class RecordHistoryBuilder {
   }
 
   /** Records a clear or a snapshot restore, which affects all of the record's keys. */
-  void addBulkChange(RecordChange change) {
+  void addClearOrRestoreChange(RecordChange change) {
     liveKeys.clear();
     SessionRecord after = change.record();
     if (after != null) {
@@ -84,7 +84,7 @@ final class RecordHistoryBuilder {
     currentValue = after;
     if (after == null) {
       origin = null;
-    } else if (before == null || !hasSameTarget(before, after)) {
+    } else if (before == null || !hasSameBackend(before, after)) {
       origin = change;
       certain = stateKnown;
     }
@@ -104,7 +104,7 @@ final class RecordHistoryBuilder {
     return currentValue;
   }
 
-  private boolean hasSameTarget(SessionRecord before, SessionRecord after) {
+  private boolean hasSameBackend(SessionRecord before, SessionRecord after) {
     return aliases.record(before).sameTarget(aliases.record(after));
   }
 

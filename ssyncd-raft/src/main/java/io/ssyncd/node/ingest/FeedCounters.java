@@ -20,7 +20,7 @@ public final class FeedCounters {
   }
 
   /** Counts a change that arrived after the leader's term had ended. */
-  void countLateChange() {
+  void countChangeAfterTermEnd() {
     late.incrementAndGet();
   }
 
@@ -35,23 +35,23 @@ public final class FeedCounters {
     refused.incrementAndGet();
   }
 
-  void setDepth(int waiting) {
+  void setQueueDepth(int waiting) {
     depth = waiting;
   }
 
-  public int depth() {
+  public int queueDepth() {
     return depth;
   }
 
-  public long overflows() {
+  public long queueOverflowCount() {
     return overflows.get();
   }
 
-  long lateChanges() {
+  long changesAfterTermEndCount() {
     return late.get();
   }
 
-  public long oversizedChanges() {
+  public long oversizedChangeCount() {
     return oversized.get();
   }
 
@@ -60,7 +60,7 @@ public final class FeedCounters {
     return oversized.get() > 0 && nowNanos - lastOversizedNanos < time.toNanos();
   }
 
-  long refusedRecords() {
+  long refusedRecordCount() {
     return refused.get();
   }
 }

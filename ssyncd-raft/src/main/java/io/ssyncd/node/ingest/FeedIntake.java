@@ -119,7 +119,7 @@ public final class FeedIntake implements Intake {
   public boolean offer(Mutation mutation) {
     synchronized (pending) {
       if (closed) {
-        counters.countLateChange();
+        counters.countChangeAfterTermEnd();
         if (mutation instanceof Mutation.Put put) {
           uncommitted.accept(put.session());
         }
@@ -138,7 +138,7 @@ public final class FeedIntake implements Intake {
       }
       pending.put(key, mutation);
       bytes += addedBytes;
-      counters.setDepth(pending.size());
+      counters.setQueueDepth(pending.size());
     }
     onChangeQueued.run();
     return true;
@@ -202,7 +202,7 @@ public final class FeedIntake implements Intake {
         next.remove();
         bytes -= estimateBytes(mutation);
       }
-      counters.setDepth(pending.size());
+      counters.setQueueDepth(pending.size());
       return moved;
     }
   }
@@ -243,7 +243,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Returns whether a record limit has rejected any record since the previous call. */
-  public boolean getAndClearRefused() {
+  public boolean getAndClearRecordLimitHit() {
     synchronized (pending) {
       boolean was = refused;
       refused = false;
@@ -264,11 +264,11 @@ public final class FeedIntake implements Intake {
   void close() {
     synchronized (pending) {
       closed = true;
-      releaseUncommitted();
+      passUncommittedRecordsToHandler();
       inFlight.clear();
       pending.clear();
       bytes = 0;
-      counters.setDepth(0);
+      counters.setQueueDepth(0);
     }
   }
 
@@ -276,7 +276,7 @@ public final class FeedIntake implements Intake {
    * Passes the queued and in-flight records to the callback for uncommitted records. Skips
    * in-flight records that a queued change or clear supersedes.
    */
-  private void releaseUncommitted() {
+  private void passUncommittedRecordsToHandler() {
     Stream.concat(
             inFlight.stream()
                 .filter(each -> !pending.containsKey(keyOf(each)))

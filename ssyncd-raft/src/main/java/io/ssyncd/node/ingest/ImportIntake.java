@@ -46,7 +46,7 @@ public final class ImportIntake extends RecordImport {
       counters.countRefusedRecord();
       return true;
     }
-    return !intake.isClosed() && counters.depth() < MAX_PENDING && intake.offer(mutation);
+    return !intake.isClosed() && counters.queueDepth() < MAX_PENDING && intake.offer(mutation);
   }
 
   @Override
@@ -71,12 +71,12 @@ public final class ImportIntake extends RecordImport {
 
   @Override
   public int waiting() {
-    return counters.depth();
+    return counters.queueDepth();
   }
 
   @Override
   public long refused() {
-    return counters.refusedRecords();
+    return counters.refusedRecordCount();
   }
 
   @Override

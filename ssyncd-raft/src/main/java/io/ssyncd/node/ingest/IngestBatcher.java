@@ -131,12 +131,12 @@ public final class IngestBatcher {
    * Returns whether all members support session keys that identify a service by label. Thread-safe.
    */
   public boolean doAllMembersSupportLabels() {
-    return gate.isOpen(UpgradeGate.LABELS);
+    return gate.mayPropose(UpgradeGate.LABELS);
   }
 
   /** Returns whether every member's software version supports a record kind. Thread-safe. */
   boolean isSupportedByAllMembers(Kind kind) {
-    return gate.isOpen(kind);
+    return gate.mayPropose(kind);
   }
 
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
@@ -201,7 +201,7 @@ public final class IngestBatcher {
     }
     long now = System.nanoTime();
     if (nextBatchNanos - now > 0 && drains.isEmpty()) {
-      pauseFor(nextBatchNanos - now);
+      delayNextBatch(nextBatchNanos - now);
       return;
     }
     builder.clear();
@@ -217,11 +217,11 @@ public final class IngestBatcher {
     } else {
       completeDrainRequests();
       notifyCapacityAvailable();
-      schedulePoll();
+      scheduleRetryOfUpgradeBlockedChanges();
     }
   }
 
-  private void pauseFor(long nanos) {
+  private void delayNextBatch(long nanos) {
     // Mark the next batch as scheduled, so that new changes do not wake this thread during the
     // pause. The timer below proposes that batch.
     batchScheduled.set(true);
@@ -241,7 +241,7 @@ public final class IngestBatcher {
    * Schedules another attempt to propose the queued changes that are blocked until all members are
    * upgraded. No event signals the upgrade, so polling is needed.
    */
-  private void schedulePoll() {
+  private void scheduleRetryOfUpgradeBlockedChanges() {
     if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
       pollScheduled = true;
       NodeLoop.Timer unused =
@@ -262,12 +262,12 @@ public final class IngestBatcher {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
     FeedIntake ahead = priorityIntake;
-    if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::isOpen)) {
+    if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);
     }
     for (int i = 0; i < all.size(); i++) {
       FeedIntake intake = all.get((roundRobinOffset + i) % all.size());
-      if (intake.drainInto(builder, limits, gate::isOpen)) {
+      if (intake.drainInto(builder, limits, gate::mayPropose)) {
         from.add(intake);
       }
     }
@@ -333,7 +333,7 @@ public final class IngestBatcher {
       log.debug("Retrying batch {} of changes: {}", now.sequence(), error.getMessage());
       InFlightBatch again = now.asRetry();
       currentBatch = again;
-      NodeLoop.Timer unused = thread.schedule(backoff.next(), () -> propose(again));
+      NodeLoop.Timer unused = thread.schedule(backoff.nextDelay(), () -> propose(again));
     } else {
       log.error(
           "Batch {} of changes ({} bytes) could not be committed to the Raft log.",

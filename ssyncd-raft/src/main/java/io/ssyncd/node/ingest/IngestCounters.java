@@ -25,22 +25,22 @@ public final class IngestCounters {
   }
 
   /** Returns the number of batches that are known to be applied. */
-  long batches() {
+  long committedBatchCount() {
     return batches.get();
   }
 
   /** Returns the total number of record changes in the applied batches. */
-  public long mutations() {
+  public long committedChangeCount() {
     return mutations.get();
   }
 
   /** Returns how often a batch was proposed again because its commit was not confirmed. */
-  public long retries() {
+  public long batchRetryCount() {
     return repeated.get();
   }
 
   /** Returns the number of retried batches that turned out to be applied already. */
-  public long duplicates() {
+  public long duplicateBatchCount() {
     return duplicates.get();
   }
 }

@@ -42,7 +42,9 @@ public record HandoverPrecheck(
         members
             .find(name)
             .filter(
-                known -> !known.member().witness() && !effectiveReadiness(known).isInMaintenance());
+                known ->
+                    !known.member().witness()
+                        && !readinessAsHandoverTarget(known).isInMaintenance());
     Optional<MemberInfo> leader =
         members.find(raft.status().leader()).filter(known -> known.member().reachable());
     // Proceed in the cases that need no readiness check. An invalid target is reported by the
@@ -51,8 +53,8 @@ public record HandoverPrecheck(
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
       return new TransferCheck(name, Verdict.PROCEED, "");
     }
-    MemberReadiness targetReadiness = effectiveReadiness(target.get());
-    MemberReadiness leaderReadiness = effectiveReadiness(leader.get());
+    MemberReadiness targetReadiness = readinessAsHandoverTarget(target.get());
+    MemberReadiness leaderReadiness = readinessAsHandoverTarget(leader.get());
     boolean targetHasClients =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
     // Refuse a target that is less ready than the leader, unless the target already receives the
@@ -87,7 +89,7 @@ public record HandoverPrecheck(
    * Otherwise the member's own report decides. A member that runs ssyncd 1.0.0 does not report
    * this, so its proxy is assumed to start when that member becomes leader.
    */
-  private MemberReadiness effectiveReadiness(MemberInfo known) {
+  private MemberReadiness readinessAsHandoverTarget(MemberInfo known) {
     MemberReadiness readiness =
         members
             .readiness(own.get())

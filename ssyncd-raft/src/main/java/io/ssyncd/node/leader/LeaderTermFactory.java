@@ -111,12 +111,19 @@ public final class LeaderTermFactory implements PromotionDelegate {
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
-        new MergeIntake(table, LocalTimeTableView.ofLeader(table), feeds, ingest),
+        new MergeIntake(table, LocalTimeTableView.createForLeader(table), feeds, ingest),
         loop,
         local ->
             new LeaderFeed(
-                local, leaderTerm, ingest, loop, tuning, table, rebase, promotion::advance),
-        feeds.all());
+                local,
+                leaderTerm,
+                ingest,
+                loop,
+                tuning,
+                table,
+                rebase,
+                promotion::startDueWritesAndUpdateState),
+        feeds.activeFeeds());
   }
 
   @Override
@@ -127,12 +134,12 @@ public final class LeaderTermFactory implements PromotionDelegate {
   private static void resyncIfLeading(Promotion promotion, FeedIntake intake) {
     LeaderFeeds leading = promotion.feeds();
     if (leading != null) {
-      leading.resync(intake);
+      leading.resyncSourceOfQueue(intake);
     }
   }
 
   @Override
   public void transferLeadership() {
-    transfers.yieldLeadership();
+    transfers.transferToBestSuccessorOrWarn();
   }
 }

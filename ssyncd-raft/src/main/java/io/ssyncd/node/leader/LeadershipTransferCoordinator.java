@@ -105,7 +105,7 @@ public final class LeadershipTransferCoordinator {
   }
 
   /** Returns whether another member could serve everything that this host serves, and more. */
-  public boolean canOtherMemberServeMore() {
+  public boolean canAnotherMemberServeMoreClients() {
     return otherMemberServesMore;
   }
 
@@ -113,7 +113,7 @@ public final class LeadershipTransferCoordinator {
    * Returns the better-prepared member to which this member would hand over leadership, or null if
    * it would stay leader.
    */
-  public @Nullable String betterLeader() {
+  public @Nullable String betterPreparedSuccessor() {
     return betterLeader;
   }
 
@@ -180,7 +180,7 @@ public final class LeadershipTransferCoordinator {
     if (!leads) {
       warning = null;
     } else {
-      yieldLeadership();
+      transferToBestSuccessorOrWarn();
     }
   }
 
@@ -188,7 +188,7 @@ public final class LeadershipTransferCoordinator {
    * Transfers leadership to the best successor, or warns if there is none. Does nothing during a
    * transfer and the pause that follows it.
    */
-  void yieldLeadership() {
+  void transferToBestSuccessorOrWarn() {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
       Optional<String> successor = successors.findBestSuccessor();
       if (successor.isPresent()) {
@@ -196,10 +196,10 @@ public final class LeadershipTransferCoordinator {
       } else {
         warning =
             witness
-                ? WarningCatalogue.WITNESS_LEADS.with(
+                ? WarningCatalogue.WITNESS_LEADS.createWarning(
                     "This witness is the leader, and no balancer is reachable to take over. No"
                         + " sessions are replicated.")
-                : WarningCatalogue.OUT_OF_SERVICE.with(
+                : WarningCatalogue.OUT_OF_SERVICE.createWarning(
                     "This member is in maintenance mode, but remains leader because no other"
                         + " balancer is reachable. No member serves clients.");
       }
@@ -219,13 +219,13 @@ public final class LeadershipTransferCoordinator {
       return;
     }
     long now = System.nanoTime();
-    String holder = successors.vipHolder(readiness).orElse(null);
+    String holder = successors.findEligibleVipHolder(readiness).orElse(null);
     if (holder == null || !holder.equals(vipHolder)) {
       vipHolder = holder;
       vipHolderSinceNanos = now;
     }
     warning =
-        WarningCatalogue.VIP_ELSEWHERE.with(
+        WarningCatalogue.VIP_ELSEWHERE.createWarning(
             "This member is the leader but does not hold the VIP, so new sessions are not"
                 + " replicated. "
                 + (holder == null
@@ -257,19 +257,21 @@ public final class LeadershipTransferCoordinator {
     betterLeader = successors.findBestSuccessorMatching(policy::wouldYieldTo, status).orElse(null);
     otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
-            && successors.hasCandidateWhere(policy::couldServeMoreClients);
+            && successors.hasSuccessorWithAcceptableReadiness(policy::couldServeMoreClients);
     String successor =
         leads
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
             : null;
     updateMissingSessionEventsWarning(
-        leads ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.Problem.DEAF) : List.of());
+        leads
+            ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.FarmProblemType.DEAF)
+            : List.of());
     if (successor != null && !transferInProgress && now - notBefore >= 0) {
       log.warn(
           "This leader is not ready to serve clients ({}). {} is better prepared to lead.",
           readiness.describe(),
           successor);
-      startTransfer(successor, policy.onHandoverStarted(), retryBackoff.next());
+      startTransfer(successor, policy.onHandoverStarted(), retryBackoff.nextDelay());
     }
   }
 
@@ -277,7 +279,7 @@ public final class LeadershipTransferCoordinator {
    * Records this member's readiness without starting a leadership transfer, even if this member is
    * the leader.
    */
-  public void observeReadiness(MemberReadiness readiness) {
+  public void recordReadinessWithoutHandover(MemberReadiness readiness) {
     handOverIfNotReady(/* leads= */ false, readiness);
   }
 
@@ -288,7 +290,7 @@ public final class LeadershipTransferCoordinator {
     }
     String successor = betterLeader;
     Warning found =
-        WarningCatalogue.DEAF_LEADS.with(
+        WarningCatalogue.DEAF_LEADS.createWarning(
             "This member is the leader, but the Pound of "
                 + String.join(", ", farms)
                 + " sends no session events, so its sessions are not replicated. "
@@ -308,7 +310,7 @@ public final class LeadershipTransferCoordinator {
   void requestLeadership(String self, String why, Duration pause) {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
       log.info("Requesting leadership because {}.", why);
-      startTransfer(self, pause, retryBackoff.next());
+      startTransfer(self, pause, retryBackoff.nextDelay());
     }
   }
 

@@ -136,7 +136,7 @@ public final class Promotion {
     if (newlyElected && !gate.isClosed()) {
       startPromotion();
     } else if (!now && view().leads()) {
-      publishState(isElectedWithoutPromotion() ? NodeState.FOLLOWER : state.current());
+      publishState(isElectedWithoutPromotion() ? NodeState.FOLLOWER : state.currentState());
       finishSteppingDown();
     }
   }
@@ -146,7 +146,7 @@ public final class Promotion {
    * was in maintenance mode.
    */
   private boolean isElectedWithoutPromotion() {
-    return leaderTerm == null && state.current() == NodeState.ELECTED;
+    return leaderTerm == null && state.currentState() == NodeState.ELECTED;
   }
 
   private void startPromotion() {
@@ -178,7 +178,7 @@ public final class Promotion {
 
   private void onOpenEntryProposalCompleted(LeaderTerm candidateTerm, @Nullable Throwable error) {
     if (error == null) {
-      checkEpoch();
+      checkIfEpochStartedOrSuperseded();
     } else if (isAwaitingOpenEntry(candidateTerm)) {
       log.error(
           "Internal error: the first log entry of term {} could not be committed.",
@@ -190,8 +190,8 @@ public final class Promotion {
 
   private boolean isAwaitingOpenEntry(LeaderTerm candidateTerm) {
     return candidateTerm == leaderTerm
-        && !candidateTerm.isOver()
-        && state.current() == NodeState.ELECTED;
+        && !candidateTerm.hasEnded()
+        && state.currentState() == NodeState.ELECTED;
   }
 
   /**
@@ -199,9 +199,9 @@ public final class Promotion {
    * promotion if a different OPEN entry or a snapshot restore has superseded that entry. Called
    * whenever an OPEN entry, an operator command or a snapshot is applied.
    */
-  public void checkEpoch() {
+  public void checkIfEpochStartedOrSuperseded() {
     LeaderTerm now = leaderTerm;
-    if (now == null || now.isOver()) {
+    if (now == null || now.hasEnded()) {
       return;
     }
     if (isAwaitingOpenEntry(now)) {
@@ -241,7 +241,7 @@ public final class Promotion {
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
-    advance();
+    startDueWritesAndUpdateState();
   }
 
   /**
@@ -263,7 +263,7 @@ public final class Promotion {
     }
     long inTerm = term;
     loop.schedule(
-        restartBackoff.next(),
+        restartBackoff.nextDelay(),
         () -> {
           if (leads && term == inTerm && leaderTerm == null && !gate.isClosed()) {
             startPromotion();
@@ -314,7 +314,7 @@ public final class Promotion {
    */
   private void finishSteppingDown() {
     if (leaderTerm == null
-        && state.current() == NodeState.DRAINING
+        && state.currentState() == NodeState.DRAINING
         && drained
         && (!leads || gate.isClosed())) {
       transitionTo(NodeState.FOLLOWER, "This member has finished stepping down.");
@@ -326,7 +326,7 @@ public final class Promotion {
    */
   public void stopIngest() {
     gate.close();
-    advance();
+    startDueWritesAndUpdateState();
   }
 
   /** Ends the current leader term and prevents further promotions. */
@@ -348,25 +348,25 @@ public final class Promotion {
       startPromotion();
     }
     gate.update(status, here);
-    advance();
+    startDueWritesAndUpdateState();
   }
 
   /** Starts the writes that are due and performs any state transition whose conditions are met. */
-  public void advance() {
+  public void startDueWritesAndUpdateState() {
     LeaderFeeds sinks = feeds;
     LeaderTerm now = leaderTerm;
-    if (sinks == null || now == null || now.isOver()) {
+    if (sinks == null || now == null || now.hasEnded()) {
       return;
     }
     sinks.startDueWrites();
-    if (!verified && areServicesReady(now) && sinks.areAllWritten()) {
+    if (!verified && areServicesReady(now) && sinks.areAllSinksWritten()) {
       verified = true;
-      String outcome = describeOutcome(sinks.countNotRestored());
-      if (state.current() == NodeState.WRITING) {
+      String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
+      if (state.currentState() == NodeState.WRITING) {
         transitionTo(NodeState.VERIFIED, outcome);
       } else {
         log.info("{}", outcome);
-        publishState(state.current());
+        publishState(state.currentState());
       }
     }
     boolean mayIngest = gate.mayIngest(now, verified);
@@ -374,7 +374,7 @@ public final class Promotion {
     NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
     boolean ingests = mayIngest && (verified || sinks.isAnyIngesting());
     NodeState next = ingests ? NodeState.INGESTING : rest;
-    if (next != state.current()) {
+    if (next != state.currentState()) {
       transitionTo(
           next,
           ingests
@@ -385,7 +385,7 @@ public final class Promotion {
     }
   }
 
-  private static String describeOutcome(long notRestored) {
+  private static String describePromotionOutcome(long notRestored) {
     return notRestored == 0
         ? "The promotion is complete."
         : "The promotion has ended, but "
@@ -404,7 +404,8 @@ public final class Promotion {
     if (begun == null) {
       begun = delegate.startServices(now);
       services = begun;
-      var unused = begun.whenComplete((done, error) -> loop.execute(this::advance));
+      var unused =
+          begun.whenComplete((done, error) -> loop.execute(this::startDueWritesAndUpdateState));
     }
     return begun.isDone();
   }

@@ -53,7 +53,7 @@ public final class PromotionState {
     return view;
   }
 
-  NodeState current() {
+  NodeState currentState() {
     return view.state();
   }
 
@@ -63,7 +63,7 @@ public final class PromotionState {
    * @throws IllegalStateException if the transition is not allowed
    */
   void transitionTo(NodeState next, String why, LeadershipInfo leadership) {
-    NodeState before = current();
+    NodeState before = currentState();
     if (!isValidTransition(before, next)) {
       throw new IllegalStateException(
           "invalid promotion state change from " + before + " to " + next);
@@ -82,7 +82,7 @@ public final class PromotionState {
     view =
         new View(
             next,
-            next == current() ? view.since() : Instant.now(),
+            next == currentState() ? view.since() : Instant.now(),
             leadership.leads(),
             leaderTerm == null ? System.nanoTime() : leaderTerm.electedNanos(),
             leaderTerm != null && leadership.verified(),

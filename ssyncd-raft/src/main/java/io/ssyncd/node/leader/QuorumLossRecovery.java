@@ -144,7 +144,7 @@ public final class QuorumLossRecovery {
    * replicate those sessions. Returns false if the current leader is better prepared to serve
    * clients, because this member would then hand leadership straight back.
    */
-  public boolean hasUncommittedChanges() {
+  public boolean needsLeadershipToReplicateSessions() {
     return servedWithoutQuorum && !leaderIsBetterPrepared;
   }
 
@@ -153,7 +153,7 @@ public final class QuorumLossRecovery {
    * records. Only this host knows its clients' sessions in that case. Call before this member first
    * publishes its status.
    */
-  public void detectServingWhileClusterIsEmpty() {
+  public void detectVipHeldWhileClusterHasNoRecords() {
     if (!servedWithoutQuorum && mayPredateCluster && vip.get().holdsVip() && contents.isEmpty()) {
       servedWithoutQuorum = true;
       servedBeforeCluster = true;
@@ -182,7 +182,7 @@ public final class QuorumLossRecovery {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
-      detectServingWhileClusterIsEmpty();
+      detectVipHeldWhileClusterHasNoRecords();
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
@@ -192,7 +192,7 @@ public final class QuorumLossRecovery {
     }
     if (!status.quorum()) {
       quorumRestoredNanos = null;
-      resetLocalSessionCommitProgress();
+      resetWaitForLocalSessionCommit();
       handleNoQuorum(replicaWritten, now);
     } else {
       quorumLostNanos = null;
@@ -215,7 +215,9 @@ public final class QuorumLossRecovery {
    */
   private boolean isOtherLeaderServing(LogStatus status) {
     String leader = status.leader();
-    return leader != null && !vip.get().mayBeHere() && members.state(leader) == NodeState.INGESTING;
+    return leader != null
+        && !vip.get().mayHoldVip()
+        && members.state(leader) == NodeState.INGESTING;
   }
 
   private void handleNoQuorum(boolean replicaWritten, long now) {
@@ -243,7 +245,7 @@ public final class QuorumLossRecovery {
     // true, this member would stop requesting leadership as soon as the cluster held any records.
     servedBeforeCluster = false;
     warning =
-        WarningCatalogue.SERVED_ALONE.with(
+        WarningCatalogue.SERVED_ALONE.createWarning(
             "This member is serving clients without a quorum. New sessions will be replicated when"
                 + " the quorum returns, if this member still receives the traffic.");
     log.warn(
@@ -260,7 +262,7 @@ public final class QuorumLossRecovery {
       PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
-      resetLocalSessionCommitProgress();
+      resetWaitForLocalSessionCommit();
       epoch = view.epoch();
     }
     if (!ingests) {
@@ -273,7 +275,7 @@ public final class QuorumLossRecovery {
     return merged != null && merged.isDone();
   }
 
-  private void resetLocalSessionCommitProgress() {
+  private void resetWaitForLocalSessionCommit() {
     ingestsSince = null;
     merged = null;
   }
@@ -283,7 +285,7 @@ public final class QuorumLossRecovery {
     if (state == NodeState.INGESTING) {
       return;
     }
-    if (!vip.get().mayBeHere()) {
+    if (!vip.get().mayHoldVip()) {
       finishRecovery(
           "another host now receives the traffic, so the sessions created here without a quorum are"
               + " not replicated");
@@ -292,14 +294,14 @@ public final class QuorumLossRecovery {
       log.error(
           "Sessions that this member created without a quorum were not replicated, because it could"
               + " not become leader.");
-    } else if (hasUncommittedChanges()
+    } else if (needsLeadershipToReplicateSessions()
         && contents.isCaughtUp()
         && isLedByAnother(status)
         && quorumRestoredForNanos >= settleTime.toNanos()) {
       // Two hosts may hold the VIP just after a partition heals. The quorum has been back long
       // enough for keepalived to resolve that, so this member can safely request leadership.
       warning =
-          WarningCatalogue.SERVED_ALONE.with(
+          WarningCatalogue.SERVED_ALONE.createWarning(
               "This member served clients without a quorum. It is requesting leadership to"
                   + " replicate the sessions from that time.");
       transfers.requestLeadership(
@@ -356,7 +358,7 @@ public final class QuorumLossRecovery {
     if (!failed && writesInFlight == 0) {
       retry.reset();
     }
-    notBefore = System.nanoTime() + retry.next().toNanos();
+    notBefore = System.nanoTime() + retry.nextDelay().toNanos();
     if (report == null) {
       log.error(
           "An internal error prevented the restore of records from the local replica.", error);

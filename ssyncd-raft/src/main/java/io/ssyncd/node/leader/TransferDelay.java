@@ -59,14 +59,14 @@ public final class TransferDelay {
   }
 
   private void completeWhenTransferAllowed(@Nullable String target, CompletableFuture<Void> clear) {
-    if (clear.isDone() || !raft.status().quorum() || !wouldTransferBeReversed(target)) {
+    if (clear.isDone() || !raft.status().quorum() || !wouldAnotherMemberReclaimLeadership(target)) {
       clear.complete(null);
     } else {
       var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, clear));
     }
   }
 
-  private boolean wouldTransferBeReversed(@Nullable String target) {
+  private boolean wouldAnotherMemberReclaimLeadership(@Nullable String target) {
     if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
       return true;
     }

@@ -76,7 +76,7 @@ final class VipHoldDown {
   }
 
   /** Returns whether the VIP has been on this host long enough for leadership to follow it. */
-  boolean isStableHere(long now) {
+  boolean hasVipStayedLongEnough(long now) {
     return vipHere && now - arrivedNanos >= requiredStayNanos;
   }
 
@@ -86,7 +86,7 @@ final class VipHoldDown {
   }
 
   /** Returns how often the VIP has arrived at or left this host. */
-  long moveCount() {
+  long vipMoveCount() {
     return moves;
   }
 }

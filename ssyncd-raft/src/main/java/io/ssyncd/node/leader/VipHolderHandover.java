@@ -60,12 +60,12 @@ public final class VipHolderHandover {
   }
 
   /** Returns whether this member leads but must not take the VIP from its holder yet. */
-  public boolean isPending(PromotionState.View view, VipWatch vip) {
+  public boolean mustLeaveVipWithCurrentHolder(PromotionState.View view, VipWatch vip) {
     Duration window = holderReachable ? WINDOW.multipliedBy(2) : WINDOW;
     Duration wait = transfer.isDone() ? window : config.promotion().deadline();
     return view.leads()
         && config.promotion().drawsAddress()
-        && !vip.mayBeHere()
+        && !vip.mayHoldVip()
         && System.nanoTime() - view.electedNanos() < wait.toNanos()
         && raft.wasElectedAfterTimeout()
         && members.listMembers().stream().anyMatch(this::isOtherMemberReportingVip);
@@ -74,11 +74,11 @@ public final class VipHolderHandover {
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
   public void tick(PromotionState.View view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
-    if (term == transferTerm || !isPending(view, vip)) {
+    if (term == transferTerm || !mustLeaveVipWithCurrentHolder(view, vip)) {
       holderReachable = false;
       return;
     }
-    String holder = successors.vipHolder(own).orElse(null);
+    String holder = successors.findEligibleVipHolder(own).orElse(null);
     holderReachable = holder != null;
     // Hand over only if the VIP holder reports that it is a follower or is stepping down
     // (DRAINING). This excludes a crashed or paused former leader, whose last status message still

@@ -52,16 +52,16 @@ public final class VipLeadershipFollower {
     // expected and does not count as flapping.
     boolean expected = !enabled && (holds ? self.equals(status.leader()) : isLedByAnother(status));
     holdDown.recordVipLocation(holds, expected, now);
-    moves = holdDown.moveCount();
+    moves = holdDown.vipMoveCount();
     warning =
         holdDown.isFlapping()
-            ? WarningCatalogue.VIP_FLAPS.with(
+            ? WarningCatalogue.VIP_FLAPS.createWarning(
                 "The VIP keeps moving to and from this host. Leadership follows only after the VIP"
                     + " has stayed for "
                     + holdDownTime.toMillis()
                     + " ms.")
             : null;
-    if (enabled && holdDown.isStableHere(now) && isLedByAnother(status)) {
+    if (enabled && holdDown.hasVipStayedLongEnough(now) && isLedByAnother(status)) {
       transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }
   }

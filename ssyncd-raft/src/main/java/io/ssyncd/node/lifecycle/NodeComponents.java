@@ -141,7 +141,8 @@ public final class NodeComponents {
    * @param listeners notified of state changes
    * @param statusParts components that add warnings and queues to the status
    */
-  public record Observers(List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
+  public record ListenersAndStatusParts(
+      List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
 
   public NodeComponents(
       NodeConfig config,
@@ -150,9 +151,9 @@ public final class NodeComponents {
       SessionTable table,
       ClusterServices services,
       List<EndpointFactory> endpoints,
-      VipWatch.Host host,
+      VipWatch.HostNetworkState host,
       DataDirectory directory,
-      Observers observers) {
+      ListenersAndStatusParts observers) {
     this.config = config;
     this.configuredMembership = config.log();
     this.tuning = tuning;
@@ -238,11 +239,12 @@ public final class NodeComponents {
             transfers,
             feeds,
             writes::write,
-            vipMonitor::vip,
-            new ClusterContents(table, freshness, clears::isStartupBarrierComplete),
+            vipMonitor::vipWatch,
+            new ClusterContents(table, freshness, clears::isStartupReadBarrierComplete),
             members);
     TransferDelay transferDelay =
-        new TransferDelay(config.name(), loop, raft, members, recovery::hasUncommittedChanges);
+        new TransferDelay(
+            config.name(), loop, raft, members, recovery::needsLeadershipToReplicateSessions);
     this.leadershipControl =
         new LeadershipControl(
             config, transferDelay, transfers, maintenanceMode, this::onMaintenanceModeChanged);
@@ -259,10 +261,10 @@ public final class NodeComponents {
                 services,
                 members,
                 promotion::view,
-                vipMonitor::vip,
+                vipMonitor::vipWatch,
                 this::vipReadiness,
                 maintenanceMode::isEnabled,
-                clears::isStartupBarrierComplete,
+                clears::isStartupReadBarrierComplete,
                 new StandbyProxyMarker(config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
@@ -271,7 +273,7 @@ public final class NodeComponents {
             members,
             successors,
             readiness::localReadiness,
-            () -> vipMonitor.vip().holdsVip() || feeds.hasClients(),
+            () -> vipMonitor.vipWatch().holdsVip() || feeds.hasClients(),
             config.promotion().drawsAddress());
     this.vipHolderHandover = new VipHolderHandover(config, raft, members, successors, transfers);
     this.track =
@@ -286,7 +288,7 @@ public final class NodeComponents {
             vipMonitor,
             members,
             successors,
-            recovery::hasUncommittedChanges,
+            recovery::needsLeadershipToReplicateSessions,
             transfers,
             table,
             unrestorableRecords,
@@ -300,7 +302,7 @@ public final class NodeComponents {
             digests,
             gate,
             services,
-            recovery::hasUncommittedChanges,
+            recovery::needsLeadershipToReplicateSessions,
             purgeCompactor,
             readiness);
     this.changes =
@@ -312,7 +314,7 @@ public final class NodeComponents {
     this.lease = new LeaseKeeper(raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =
         new OperatorCommandExecutor(proposer, table, tuning.commandTimeout());
-    FarmNameValidator farms = new FarmNameValidator(config, feeds::configured, raft, table);
+    FarmNameValidator farms = new FarmNameValidator(config, feeds::configuredFeeds, raft, table);
     this.operatorCommands = new OperatorCommands(config, farms, commands, clears);
     this.diffs =
         new TableDiffs(
@@ -321,17 +323,22 @@ public final class NodeComponents {
     this.histories = new Histories(raft, new LocalKeyAliases(feeds));
     this.standbySync =
         new StandbySyncScheduler(
-            config, toWrite, feeds, loop, clears::isStartupBarrierComplete, vipMonitor::vip);
+            config,
+            toWrite,
+            feeds,
+            loop,
+            clears::isStartupReadBarrierComplete,
+            vipMonitor::vipWatch);
     this.merge =
         new SessionMerge(
             config.name(),
             raft,
             table,
             leaderClockOffset::leaderClockAheadMs,
-            () -> gate.isOpen(UpgradeGate.LABELS),
+            () -> gate.mayPropose(UpgradeGate.LABELS),
             vipMonitor,
             promotion::feeds,
-            new SessionMerge.Threads(loop, threads.ingest(), threads.watch()));
+            new SessionMerge.MergeThreads(loop, threads.ingest(), threads.watch()));
     this.status =
         new NodeStatusAssembler(
             config,
@@ -426,7 +433,8 @@ public final class NodeComponents {
 
   /** Returns a warning if the Raft membership differs from the configured members, or null. */
   @Nullable Warning membershipMismatchWarning() {
-    return MemberDifferences.warning(configuredMembership, raft.members()).orElse(null);
+    return MemberDifferences.membershipMismatchWarning(configuredMembership, raft.members())
+        .orElse(null);
   }
 
   private @Nullable Warning haltWarning() {
@@ -438,7 +446,7 @@ public final class NodeComponents {
     return new NodeStatus.AddressStatus(
         trackValue == null ? null : trackValue.value(),
         trackValue == null ? null : trackValue.why(),
-        vipMonitor.vip().locationName(),
+        vipMonitor.vipWatch().locationName(),
         vipMonitor.vrrpInstanceStates(),
         vipFollower.vipMoveCount(),
         vipMonitor.parsedLineCount(),
@@ -456,7 +464,7 @@ public final class NodeComponents {
       LeaderFeeds leading = promotion.feeds();
       if (leading != null) {
         leading.add(feed);
-        promotion.advance();
+        promotion.startDueWritesAndUpdateState();
       }
     }
 
@@ -466,7 +474,7 @@ public final class NodeComponents {
       LeaderFeeds leading = promotion.feeds();
       if (leading != null) {
         leading.remove(feed.feed());
-        promotion.advance();
+        promotion.startDueWritesAndUpdateState();
       }
     }
   }

@@ -49,7 +49,7 @@ public final class NodeEventDispatcher {
    * Registers the listeners and request handlers. Call before the Raft log starts, so that no entry
    * is missed.
    */
-  public void beforeLogStart() {
+  public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
         new ControlEntryListener(components.threads.node(), this::onControlEntryApplied));
     components.table.onApplied(components.clears);
@@ -67,7 +67,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.detectServingWhileClusterIsEmpty();
+    components.recovery.detectVipHeldWhileClusterHasNoRecords();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -75,11 +75,11 @@ public final class NodeEventDispatcher {
   /**
    * Opens the local endpoints and starts the periodic tasks. Call after the Raft log has started.
    */
-  public void afterLogStart() {
+  public void openEndpointsAndStartPeriodicTasks() {
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
       loop.execute(components.feeds::openStartedAndCloseStoppedFeeds);
-      components.clears.requestStartupBarrier();
+      components.clears.requestStartupReadBarrier();
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
     Duration tick = components.config.log().electionTimeout().dividedBy(5);
@@ -116,7 +116,7 @@ public final class NodeEventDispatcher {
   }
 
   public void onHalted(String reason) {
-    haltWarning = WarningCatalogue.HALTED.with(reason);
+    haltWarning = WarningCatalogue.HALTED.createWarning(reason);
     components.promotion.abortWritesIfDeposed(Role.INACTIVE, 0);
     components.standbySync.stopUnlessFollower(Role.INACTIVE);
     components
@@ -136,7 +136,7 @@ public final class NodeEventDispatcher {
 
   /**
    * Returns how long the node thread has made no progress. Thread-safe; meaningful after {@link
-   * #afterLogStart}.
+   * #openEndpointsAndStartPeriodicTasks}.
    */
   public Duration timeSinceLastTick() {
     return Duration.ofNanos(System.nanoTime() - tickedNanos);
@@ -169,9 +169,9 @@ public final class NodeEventDispatcher {
       lastLeader = components.config.name();
     }
     components.changes.notifyIfStateChanged();
-    trackLeaderChange(components.raft.status());
+    updateLeaderChangeHistory(components.raft.status());
     components.readiness.recompute();
-    components.track.updateTrack();
+    components.track.recomputeTrackFileValue();
     components.statusPublisher.publish();
   }
 
@@ -181,7 +181,7 @@ public final class NodeEventDispatcher {
    * (OPEN), an operator command or a snapshot is applied.
    */
   private void onControlEntryApplied() {
-    components.promotion.checkEpoch();
+    components.promotion.checkIfEpochStartedOrSuperseded();
     if (!components.config.witness()) {
       components.feeds.openStartedAndCloseStoppedFeeds();
     }
@@ -190,16 +190,16 @@ public final class NodeEventDispatcher {
   private void tick() {
     tickedNanos = System.nanoTime();
     LogStatus now = components.raft.status();
-    VipWatch vip = components.vipMonitor.vip();
+    VipWatch vip = components.vipMonitor.vipWatch();
     Promotion promotion = components.promotion;
     components.lease.tick(now, promotion.leaderTerm());
-    promotion.tick(now, vip.mayBeHere());
+    promotion.tick(now, vip.mayHoldVip());
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
       components.transfers.handOverIfIneligible(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.observeReadiness(readiness);
+      components.transfers.recordReadinessWithoutHandover(readiness);
       components.transfers.handOverIfIneligible(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
@@ -208,7 +208,7 @@ public final class NodeEventDispatcher {
         // Ignore the VIP if keepalived was killed: the address then stays on the interface,
         // although traffic goes to another host.
         components.vipFollower.tick(
-            now, vip.holdsVip() && !components.vipMonitor.isKeepalivedGone());
+            now, vip.holdsVip() && !components.vipMonitor.isKeepalivedUnexpectedlyStopped());
         components.vipHolderHandover.tick(promotion.view(), vip, readiness);
         components.recovery.tick(
             now,
@@ -223,14 +223,14 @@ public final class NodeEventDispatcher {
       leading.resyncRejectedRecords(components.limits);
     }
     components.freshness.recordIfUpToDate(now, components.table.appliedIndex());
-    components.merge.tick(components.feeds.all());
+    components.merge.tick(components.feeds.activeFeeds());
     components.standbySync.tick(now, promotion.view().state());
     components.changes.tick(now);
-    trackLeaderChange(now);
-    components.track.updateTrack();
+    updateLeaderChangeHistory(now);
+    components.track.recomputeTrackFileValue();
   }
 
-  private void trackLeaderChange(LogStatus now) {
+  private void updateLeaderChangeHistory(LogStatus now) {
     components.leaders.update(
         now,
         leader ->
@@ -241,7 +241,7 @@ public final class NodeEventDispatcher {
 
   private CompletableFuture<Void> whenIngestCommitted() {
     LeaderFeeds leading = components.promotion.feeds();
-    return leading == null ? new CompletableFuture<>() : leading.whenCommitted();
+    return leading == null ? new CompletableFuture<>() : leading.whenPendingChangesCommitted();
   }
 
   /**
@@ -252,7 +252,7 @@ public final class NodeEventDispatcher {
     PromotionState.View view = components.promotion.view();
     long age = System.nanoTime() - view.electedNanos();
     return view.leads()
-        && !components.vipMonitor.vip().mayBeHere()
+        && !components.vipMonitor.vipWatch().mayHoldVip()
         && (view.verified() || age >= components.config.promotion().deadline().toNanos());
   }
 
@@ -261,7 +261,7 @@ public final class NodeEventDispatcher {
     components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
-    components.followerTraffic.tick(leads, components.feeds.all());
+    components.followerTraffic.tick(leads, components.feeds.activeFeeds());
     clearObsoleteSinkWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
@@ -285,7 +285,7 @@ public final class NodeEventDispatcher {
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =
         components.members.backendStatesOf(components.raft.status().leader());
-    for (LocalFeed local : components.feeds.all()) {
+    for (LocalFeed local : components.feeds.activeFeeds()) {
       Bytes backendStates = leaders.get(local.feed().name());
       if (backendStates != null) {
         local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(backendStates));
@@ -304,7 +304,7 @@ public final class NodeEventDispatcher {
       if (statusMessage != null && known.member().name().equals(leader)) {
         Map<String, String> digests =
             components.config.name().equals(leader) ? Map.of() : statusMessage.configurations();
-        for (LocalFeed local : components.feeds.all()) {
+        for (LocalFeed local : components.feeds.activeFeeds()) {
           Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
           local.invokeEndpoint(endpoint -> endpoint.learnLeadersConfiguration(digest));
         }
@@ -320,7 +320,7 @@ public final class NodeEventDispatcher {
     boolean left =
         leader != null && !leader.equals(lastLeader) && !leader.equals(components.config.name());
     lastLeader = leader == null ? lastLeader : leader;
-    for (LocalFeed local : components.feeds.all()) {
+    for (LocalFeed local : components.feeds.activeFeeds()) {
       if (left) {
         local.health().resetIfInState(SinkState.FAILED);
         local.health().resetIfInState(SinkState.PARTIAL);

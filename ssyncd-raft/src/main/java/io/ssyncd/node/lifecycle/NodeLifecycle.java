@@ -61,14 +61,14 @@ public final class NodeLifecycle {
     NodeComponents created = factory.create(directory);
     components = created;
     try {
-      created.dispatcher.beforeLogStart();
+      created.dispatcher.initializeBeforeRaftLogStarts();
       created.raft.start(created.table, new RaftEventForwarder(created.dispatcher));
     } catch (LogRefusedException | RuntimeException e) {
       components = null;
       new NodeShutdown(created).closeComponents();
       throw e;
     }
-    created.dispatcher.afterLogStart();
+    created.dispatcher.openEndpointsAndStartPeriodicTasks();
   }
 
   /**

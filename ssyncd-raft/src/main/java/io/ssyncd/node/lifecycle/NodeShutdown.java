@@ -50,10 +50,13 @@ public final class NodeShutdown {
           if (leading == null) {
             committed.complete(null);
           } else {
-            var unused = leading.whenCommitted().whenComplete((d, e) -> committed.complete(null));
+            var unused =
+                leading
+                    .whenPendingChangesCommitted()
+                    .whenComplete((d, e) -> committed.complete(null));
           }
         });
-    if (!await(committed, STEP_TIMEOUT)) {
+    if (!awaitSuccessWithin(committed, STEP_TIMEOUT)) {
       log.warn(
           "Shutting down before all local changes were confirmed as committed. The latest sessions"
               + " may not be replicated.");
@@ -64,7 +67,7 @@ public final class NodeShutdown {
           components.promotion.close();
           ended.complete(null);
         });
-    boolean unused = await(ended, STEP_TIMEOUT);
+    boolean unused = awaitSuccessWithin(ended, STEP_TIMEOUT);
   }
 
   /**
@@ -74,7 +77,7 @@ public final class NodeShutdown {
    */
   public void handOverVip() {
     Optional<String> successor = components.successors.findBestSuccessor();
-    if (!components.track.isHoldingVip() || successor.isEmpty()) {
+    if (!components.track.isKeepingVipForSuccessor() || successor.isEmpty()) {
       return;
     }
     CompletableFuture<Void> transfer =
@@ -90,8 +93,9 @@ public final class NodeShutdown {
     Duration timeout =
         Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxVipHoldTime()));
     boolean ended =
-        awaitCondition(() -> !components.track.claimsVip() || failed.getAsBoolean(), timeout);
-    if (!ended || components.track.claimsVip()) {
+        awaitCondition(
+            () -> !components.track.mayHoldVipWithHighPriority() || failed.getAsBoolean(), timeout);
+    if (!ended || components.track.mayHoldVipWithHighPriority()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
@@ -111,7 +115,7 @@ public final class NodeShutdown {
           }
         };
     components.threads.watch().scheduleRepeating(POLL, check);
-    return await(met, timeout);
+    return awaitSuccessWithin(met, timeout);
   }
 
   private boolean isLeader() {
@@ -146,7 +150,7 @@ public final class NodeShutdown {
               var unused =
                   components.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
-    if (!await(closed, FEED_CLOSE_TIMEOUT)) {
+    if (!awaitSuccessWithin(closed, FEED_CLOSE_TIMEOUT)) {
       log.warn("Replication of some farms or kernel tables did not stop cleanly during shutdown.");
     }
   }
@@ -166,14 +170,14 @@ public final class NodeShutdown {
               components.stallWatch.close();
               fileReset.complete(null);
             });
-    if (!await(fileReset, STEP_TIMEOUT)) {
+    if (!awaitSuccessWithin(fileReset, STEP_TIMEOUT)) {
       log.warn(
           "The track file could not be reset before shutdown, so keepalived may see an outdated"
               + " value.");
     }
   }
 
-  private static boolean await(CompletableFuture<Void> done, Duration timeout) {
+  private static boolean awaitSuccessWithin(CompletableFuture<Void> done, Duration timeout) {
     try {
       done.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
       return true;

@@ -116,7 +116,8 @@ final class StallWatch {
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
       components
           .successors
-          .findBestSuccessorMatching(this::canServeMoreThanStalledLeader, components.raft.status())
+          .findBestSuccessorMatching(
+              this::hasFewerOutagesThanStalledLeader, components.raft.status())
           .ifPresent(this::transferLeadershipTo);
     }
   }
@@ -125,7 +126,7 @@ final class StallWatch {
    * Returns whether the given member could serve more clients than this leader. This leader is
    * treated as serving no clients, because its main thread is stuck.
    */
-  private boolean canServeMoreThanStalledLeader(MemberReadiness member) {
+  private boolean hasFewerOutagesThanStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return Ranking.hasFewerOutages(
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));

@@ -92,7 +92,7 @@ public final class ClusterMemberView {
       return statusMessage != null && statusMessage.holdsVip();
     }
 
-    MemberDetails details(@Nullable Duration sinceLastContact, Instant now) {
+    MemberDetails toMemberDetails(@Nullable Duration sinceLastContact, Instant now) {
       return new MemberDetails(
           name(),
           member.reachable() && holdsVip(),
@@ -111,7 +111,7 @@ public final class ClusterMemberView {
       return Duration.ofMillis(Math.max(0, itsNowMs - statusMessage.startedMs()));
     }
 
-    FarmHealth health() {
+    FarmHealth legacyFarmHealth() {
       return statusMessage == null ? FarmHealth.GOOD : statusMessage.health();
     }
   }
@@ -181,7 +181,7 @@ public final class ClusterMemberView {
   public List<MemberDetails> details() {
     Instant now = Instant.now();
     return listMembers().stream()
-        .map(known -> known.details(raft.sinceLastContact(known.name()), now))
+        .map(known -> known.toMemberDetails(raft.sinceLastContact(known.name()), now))
         .toList();
   }
 
@@ -252,7 +252,7 @@ public final class ClusterMemberView {
    *
    * @return a peer that has the feature, or empty if this host does not need the feature
    */
-  public Optional<String> findMemberThatMakesFeatureRequired(String part) {
+  public Optional<String> findPeerWithFeatureThisHostNeeds(String part) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -271,7 +271,7 @@ public final class ClusterMemberView {
         .findFirst();
   }
 
-  boolean isBehind(MemberInfo known, LogStatus status) {
+  boolean isLaggingBehindLog(MemberInfo known, LogStatus status) {
     return exceedsLagLimit(status(known, status, null, null));
   }
 
@@ -291,7 +291,7 @@ public final class ClusterMemberView {
       lagMs = lagMs(status.appliedIndex(), Duration.ZERO);
     } else if (known.statusMessage() != null) {
       applied = known.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, commitIndexAsOfTimeAgo(statusMaxAge) - applied);
+      lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
       lagMs = lagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
@@ -369,7 +369,7 @@ public final class ClusterMemberView {
   }
 
   /** Returns the latest status message of one cluster service from each other member. */
-  public SortedMap<String, Bytes> serviceMessages(int code) {
+  public SortedMap<String, Bytes> statusMessagesOfService(int code) {
     SortedMap<String, Bytes> messages = new TreeMap<>();
     for (MemberInfo known : listMembers()) {
       Bytes its = known.statusMessage() == null ? null : known.statusMessage().services().get(code);
@@ -414,7 +414,7 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long commitIndexAsOfTimeAgo(Duration age) {
+  private synchronized long pastCommitIndex(Duration age) {
     long then = System.nanoTime() - age.toNanos();
     long index = 0;
     for (CommitSample sample : samples) {
@@ -474,7 +474,7 @@ public final class ClusterMemberView {
    * Returns the other balancers that have sent no status message since this daemon started, and so
    * may be serving clients unnoticed.
    */
-  public List<String> balancersNeverContacted() {
+  public List<String> balancersWithoutStatusMessage() {
     return listMembers().stream()
         .filter(known -> known.statusMessage() == null && !known.member().witness())
         .map(known -> known.member().name())

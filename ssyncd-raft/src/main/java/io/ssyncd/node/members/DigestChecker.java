@@ -105,9 +105,9 @@ public final class DigestChecker {
         minIndex);
   }
 
-  public static @Nullable Warning warning(DigestReport report) {
+  public static @Nullable Warning digestMismatchWarning(DigestReport report) {
     return report.differs()
-        ? WarningCatalogue.DIGEST_DIFFERS.with(
+        ? WarningCatalogue.DIGEST_DIFFERS.createWarning(
             "The replicated state differs between members at log index "
                 + report.index()
                 + ": "
@@ -123,13 +123,13 @@ public final class DigestChecker {
   public void tick(boolean leads) {
     DigestReport report = refreshReport();
     boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
-    if (!leads || !due || proposing || !(hasChangedSinceLastMark() || report.differs())) {
+    if (!leads || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
       return;
     }
     markedNanos = System.nanoTime();
     proposing = true;
     var unused =
-        proposeMark()
+        proposeDigestRequestEntry()
             .whenComplete(
                 (index, error) ->
                     loop.execute(
@@ -172,7 +172,7 @@ public final class DigestChecker {
     return latestReport;
   }
 
-  private boolean hasChangedSinceLastMark() {
+  private boolean hasStateChangedSinceLastDigest() {
     List<TableMark> marks = table.marks();
     return marks.isEmpty() || !marks.get(marks.size() - 1).digest().equals(table.digest());
   }
@@ -181,7 +181,7 @@ public final class DigestChecker {
    * Proposes a log entry that makes every member compute the digest of its state, and returns the
    * entry's index.
    */
-  private CompletableFuture<Long> proposeMark() {
+  private CompletableFuture<Long> proposeDigestRequestEntry() {
     return proposer
         .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandTimeout())
         .thenApply(Committed::index);
@@ -193,11 +193,11 @@ public final class DigestChecker {
    * @return the comparison, possibly without members that did not report in time; the future fails
    *     with {@link LogUnavailableException} if the entry cannot be committed
    */
-  public CompletableFuture<DigestReport> compare() {
+  public CompletableFuture<DigestReport> compareMemberDigests() {
     long until = System.nanoTime() + tuning.commandTimeout().toNanos();
     CompletableFuture<DigestReport> done = new CompletableFuture<>();
     var unused =
-        proposeMark()
+        proposeDigestRequestEntry()
             .whenComplete(
                 (index, error) -> {
                   if (error != null) {

@@ -49,7 +49,7 @@ final class DigestComparison {
    * @param minIndex the lowest acceptable index; 0 for any
    */
   static DigestReport of(List<ReportedDigest> reports, long minIndex) {
-    long index = chooseIndex(reports, minIndex);
+    long index = chooseLogIndexToCompare(reports, minIndex);
     List<ReportedDigest> compared =
         reports.stream().filter(each -> hasReportedAt(each, index)).toList();
     String majorityDigest = mostCommonDigest(compared, each -> requireDigest(each).digest());
@@ -72,10 +72,10 @@ final class DigestComparison {
               mark == null ? null : mark.digest()));
     }
     return new DigestReport(
-        compared.isEmpty() ? 0 : index, majorityDigest, members, compareScopes(compared));
+        compared.isEmpty() ? 0 : index, majorityDigest, members, compareDigestsPerScope(compared));
   }
 
-  private static long chooseIndex(List<ReportedDigest> reports, long minIndex) {
+  private static long chooseLogIndexToCompare(List<ReportedDigest> reports, long minIndex) {
     SortedMap<Long, Integer> members = new TreeMap<>(Collections.reverseOrder());
     for (ReportedDigest each : reports) {
       MemberStatusMessage.StateDigest mark = each.mark();
@@ -113,7 +113,7 @@ final class DigestComparison {
         .orElse(null);
   }
 
-  private static List<ScopeDigests> compareScopes(List<ReportedDigest> compared) {
+  private static List<ScopeDigests> compareDigestsPerScope(List<ReportedDigest> compared) {
     SortedSet<Scope> all = new TreeSet<>();
     compared.forEach(each -> all.addAll(requireDigest(each).scopes().keySet()));
     List<ScopeDigests> scopes = new ArrayList<>();

@@ -15,7 +15,7 @@ import java.util.TreeMap;
  * @param problems the problems, keyed by farm name. Problems that concern something else, such as
  *     the VIP, have a key with a slash, which no farm name contains.
  */
-public record FarmHealth(SortedMap<String, Problem> problems) {
+public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
 
   static final String VIP = "the address/";
   private static final String MAINTENANCE = "its service/";
@@ -33,7 +33,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
    * The type of a farm's problem. Do not reorder the constants, because their ordinals are sent to
    * other members.
    */
-  public enum Problem {
+  public enum FarmProblemType {
     /**
      * The proxy is not reachable, or the farm or other resource is unavailable for another reason.
      */
@@ -49,7 +49,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
    * this format cannot express are dropped.
    */
   public static FarmHealth of(MemberReadiness readiness) {
-    SortedMap<String, Problem> problems = new TreeMap<>();
+    SortedMap<String, FarmProblemType> problems = new TreeMap<>();
     readiness
         .without(MemberReadiness.CLUSTER)
         .subjects()
@@ -57,12 +57,12 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
             (subject, its) -> {
               boolean farm = subject.startsWith(FARM_PREFIX);
               if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
-                problems.put(toLegacySubjectName(subject), Problem.AWAY);
+                problems.put(toLegacySubjectName(subject), FarmProblemType.AWAY);
               } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
                 boolean sendsNoEvents = its.impact() == Readiness.Impact.NOT_REPLICATED;
                 problems.put(
                     toLegacySubjectName(subject),
-                    sendsNoEvents ? Problem.DEAF : Problem.UNPREPARED);
+                    sendsNoEvents ? FarmProblemType.DEAF : FarmProblemType.UNPREPARED);
               }
             });
     return new FarmHealth(problems);
@@ -105,7 +105,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
     return MemberReadiness.ofMemberWithoutReadinessReport(subjects);
   }
 
-  private static Readiness toFarmReadiness(Problem problem) {
+  private static Readiness toFarmReadiness(FarmProblemType problem) {
     return switch (problem) {
       case AWAY -> Readiness.unavailable("Pound is not reachable");
       case DEAF -> Readiness.notReplicating("Pound sends no session events");
@@ -114,7 +114,7 @@ public record FarmHealth(SortedMap<String, Problem> problems) {
   }
 
   /** Returns the farms that have this problem. */
-  public List<String> farmsWithProblem(Problem problem) {
+  public List<String> farmsWithProblem(FarmProblemType problem) {
     return problems.entrySet().stream()
         .filter(farm -> farm.getValue() == problem)
         .map(Map.Entry::getKey)

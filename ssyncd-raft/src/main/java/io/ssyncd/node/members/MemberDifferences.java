@@ -19,7 +19,8 @@ public final class MemberDifferences {
   private MemberDifferences() {}
 
   /** Returns a warning that lists each difference in membership, or empty if there is none. */
-  public static Optional<Warning> warning(LogConfig config, List<LogMember> members) {
+  public static Optional<Warning> membershipMismatchWarning(
+      LogConfig config, List<LogMember> members) {
     if (config.pairing().isPresent()) {
       // A daemon that runs in pair mode has no member list in a configuration file, so there is
       // nothing to compare.
@@ -33,7 +34,7 @@ public final class MemberDifferences {
       if (member == null) {
         all.add(configured.getKey() + " is in the file but is not a member");
       } else {
-        addDifferences(configured.getValue(), member, all);
+        addDifferencesOfMember(configured.getValue(), member, all);
       }
     }
     actualMembers
@@ -49,13 +50,14 @@ public final class MemberDifferences {
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.MEMBERS_DIFFER.with(
+            WarningCatalogue.MEMBERS_DIFFER.createWarning(
                 "The configuration file does not match the cluster's membership: "
                     + String.join("; ", all)
                     + "."));
   }
 
-  private static void addDifferences(MemberAddress configured, LogMember member, List<String> all) {
+  private static void addDifferencesOfMember(
+      MemberAddress configured, LogMember member, List<String> all) {
     if (!configured.text().equals(member.address())) {
       all.add(
           member.name()

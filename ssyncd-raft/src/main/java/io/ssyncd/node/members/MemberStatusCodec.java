@@ -135,7 +135,7 @@ public final class MemberStatusCodec {
     }
   }
 
-  private static void putFarmProblem(ByteBuffer to, String farm, FarmHealth.Problem why) {
+  private static void putFarmProblem(ByteBuffer to, String farm, FarmHealth.FarmProblemType why) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     if (to.remaining() >= 3 + 1 + name.length) {
       putFieldHeader(to, FARM_PROBLEM, 1 + name.length).put((byte) why.ordinal()).put(name);
@@ -193,20 +193,20 @@ public final class MemberStatusCodec {
       return null;
     }
     try {
-      return read(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
+      return readStatusFields(ByteBuffer.wrap(bytes, 1, bytes.length - 1));
     } catch (BufferUnderflowException | IndexOutOfBoundsException | IllegalArgumentException e) {
       return null;
     }
   }
 
-  private static MemberStatusMessage read(ByteBuffer from) {
+  private static MemberStatusMessage readStatusFields(ByteBuffer from) {
     long applied = 0;
     NodeState state = NodeState.FOLLOWER;
     boolean holdsVip = false;
     boolean servedWithoutQuorum = false;
     long started = 0;
     long purged = 0;
-    SortedMap<String, FarmHealth.Problem> problems = new TreeMap<>();
+    SortedMap<String, FarmHealth.FarmProblemType> problems = new TreeMap<>();
     SortedMap<String, String> configurations = new TreeMap<>();
     SortedMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
     MemberStatusMessage.StateDigest mark = null;
@@ -232,7 +232,7 @@ public final class MemberStatusCodec {
         case STARTED -> started = body.getLong();
         case PURGED -> purged = body.getLong();
         case FARM_PROBLEM -> {
-          FarmHealth.Problem why = decodeProblem(body.get());
+          FarmHealth.FarmProblemType why = decodeProblem(body.get());
           problems.put(readText(body), why);
         }
         case CONFIGURATION -> configurations.put(readName(body), readText(body));
@@ -303,9 +303,11 @@ public final class MemberStatusCodec {
   }
 
   /** Decodes a farm problem, treating an unknown code as an unreachable proxy. */
-  private static FarmHealth.Problem decodeProblem(byte ordinal) {
-    FarmHealth.Problem[] known = FarmHealth.Problem.values();
-    return ordinal >= 0 && ordinal < known.length ? known[ordinal] : FarmHealth.Problem.AWAY;
+  private static FarmHealth.FarmProblemType decodeProblem(byte ordinal) {
+    FarmHealth.FarmProblemType[] known = FarmHealth.FarmProblemType.values();
+    return ordinal >= 0 && ordinal < known.length
+        ? known[ordinal]
+        : FarmHealth.FarmProblemType.AWAY;
   }
 
   /**

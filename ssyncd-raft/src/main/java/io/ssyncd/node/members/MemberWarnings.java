@@ -38,7 +38,7 @@ record MemberWarnings(
     for (NodeStatus.MemberStatus member : members) {
       if (!member.reachable()) {
         all.add(
-            WarningCatalogue.MEMBER_UNREACHABLE.with(
+            WarningCatalogue.MEMBER_UNREACHABLE.createWarning(
                 member.name()
                     + " at "
                     + member.address()
@@ -49,7 +49,7 @@ record MemberWarnings(
                 WarningField.MEMBER.withValue(member.name())));
       } else if (ClusterMemberView.exceedsLagLimit(member)) {
         all.add(
-            WarningCatalogue.LAG.with(
+            WarningCatalogue.LAG.createWarning(
                 member.name()
                     + " is "
                     + member.lagEntries()
@@ -61,7 +61,7 @@ record MemberWarnings(
       Double offset = member.clockOffsetMs();
       if (offset != null && Math.abs(offset) > ClusterMemberView.toMillis(clockLimit)) {
         all.add(
-            WarningCatalogue.CLOCK_OFFSET.with(
+            WarningCatalogue.CLOCK_OFFSET.createWarning(
                 "The clock of "
                     + member.name()
                     + " is "
@@ -73,8 +73,8 @@ record MemberWarnings(
       }
     }
     maintenanceWarnings(members).forEach(all::add);
-    poundWouldRefuseSessionsWarnings().forEach(all::add);
-    cannotTakeVipWarnings().forEach(all::add);
+    buildWarningsForPeersWithUnpreparedPound().forEach(all::add);
+    buildWarningsForPeersUnableToTakeVip().forEach(all::add);
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
     members.forEach(member -> addNotReadyWarnings(member, all));
@@ -96,7 +96,7 @@ record MemberWarnings(
         .forEach(
             (subject, its) ->
                 to.add(
-                    WarningCatalogue.NOT_READY.with(
+                    WarningCatalogue.NOT_READY.createWarning(
                         ReadinessLog.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
@@ -109,7 +109,7 @@ record MemberWarnings(
         .filter(known -> known.readiness().isInMaintenance())
         .map(
             known ->
-                WarningCatalogue.OUT_OF_SERVICE.with(
+                WarningCatalogue.OUT_OF_SERVICE.createWarning(
                     known.member().name()
                         + " is in maintenance mode. "
                         + (isLeader(known, members)
@@ -131,30 +131,38 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse sessions. The local endpoints report this
    * member's own problems in more detail.
    */
-  private Stream<Warning> poundWouldRefuseSessionsWarnings() {
+  private Stream<Warning> buildWarningsForPeersWithUnpreparedPound() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> !known.health().farmsWithProblem(FarmHealth.Problem.UNPREPARED).isEmpty())
+        .filter(
+            known ->
+                !known
+                    .legacyFarmHealth()
+                    .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED)
+                    .isEmpty())
         .map(
             known ->
-                WarningCatalogue.MEMBER_UNPREPARED.with(
+                WarningCatalogue.MEMBER_UNPREPARED.createWarning(
                     "After a failover to "
                         + known.member().name()
                         + ", its Pound would refuse the sessions of "
                         + String.join(
-                            ", ", known.health().farmsWithProblem(FarmHealth.Problem.UNPREPARED))
+                            ", ",
+                            known
+                                .legacyFarmHealth()
+                                .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED))
                         + ", and those clients would get new backends. Make sure that pound.cfg is"
                         + " equal on all members, then restart that Pound.",
                     WarningField.MEMBER.withValue(known.member().name())));
   }
 
-  private Stream<Warning> cannotTakeVipWarnings() {
+  private Stream<Warning> buildWarningsForPeersUnableToTakeVip() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> known.health().problems().containsKey(FarmHealth.VIP))
+        .filter(known -> known.legacyFarmHealth().problems().containsKey(FarmHealth.VIP))
         .map(
             known ->
-                WarningCatalogue.VIP_REFUSED.with(
+                WarningCatalogue.VIP_REFUSED.createWarning(
                     known.name() + " cannot take the VIP.",
                     WarningField.MEMBER.withValue(known.member().name())));
   }
@@ -173,7 +181,7 @@ record MemberWarnings(
     return holders.size() < 2
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.VIP_TWICE.with(
+            WarningCatalogue.VIP_TWICE.createWarning(
                 "More than one host holds the VIP: "
                     + String.join(" and ", holders)
                     + ". Clients may reach any of them."));
@@ -199,7 +207,7 @@ record MemberWarnings(
         (farm, digests) -> {
           if (digests.size() > 1) {
             all.add(
-                WarningCatalogue.CONFIGURATION_DIFFERS.with(
+                WarningCatalogue.CONFIGURATION_DIFFERS.createWarning(
                     "The pound.cfg of farm "
                         + farm
                         + " differs between members: "

@@ -78,12 +78,13 @@ final class ReadinessCodec {
     to.put((byte) IMPACTS.indexOf(readiness.impact()));
     if (readiness.impact() != Readiness.Impact.NONE) {
       to.put((byte) (readiness.deliberate() ? 1 : 0));
-      to.putInt(clamp(readiness.backlog())).putInt(clamp(readiness.estimate().toMillis()));
+      to.putInt(clampToNonNegativeInt(readiness.backlog()))
+          .putInt(clampToNonNegativeInt(readiness.estimate().toMillis()));
       putText(to, readiness.reason());
     }
   }
 
-  private static int clamp(long value) {
+  private static int clampToNonNegativeInt(long value) {
     return (int) Math.max(0, Math.min(value, Integer.MAX_VALUE));
   }
 

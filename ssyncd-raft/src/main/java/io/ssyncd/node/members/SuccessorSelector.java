@@ -75,13 +75,13 @@ public final class SuccessorSelector {
         .filter(known -> known.statusMessage() != null && acceptable.test(known.readiness()))
         .filter(known -> !members.wasRecentlyLeader(known.name()))
         .filter(known -> vipFollowsLeader || known.holdsVip())
-        .filter(known -> !members.isBehind(known, status))
+        .filter(known -> !members.isLaggingBehindLog(known, status))
         .max(successorPreferenceOrder())
         .map(MemberInfo::name);
   }
 
   /** Returns whether any member that could lead has an acceptable readiness. */
-  public boolean hasCandidateWhere(Predicate<MemberReadiness> acceptable) {
+  public boolean hasSuccessorWithAcceptableReadiness(Predicate<MemberReadiness> acceptable) {
     return candidates()
         .anyMatch(known -> known.statusMessage() != null && acceptable.test(known.readiness()));
   }
@@ -106,7 +106,7 @@ public final class SuccessorSelector {
    * the VIP is configured to follow the leader and that member is less ready than this one, because
    * that member would hand leadership straight back.
    */
-  public Optional<String> vipHolder(MemberReadiness own) {
+  public Optional<String> findEligibleVipHolder(MemberReadiness own) {
     return candidates()
         .filter(MemberInfo::holdsVip)
         .filter(known -> !vipFollowsLeader || !Ranking.isBetter(own, known.readiness()))

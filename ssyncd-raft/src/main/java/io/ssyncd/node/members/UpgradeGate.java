@@ -48,14 +48,14 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
   private final long begunNanos = System.nanoTime();
-  private final Map<Integer, CachedCheck> cachedChecks = new HashMap<>();
+  private final Map<Integer, CachedFormatSupport> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
   /**
    * The cached answer to whether log entries of one format may be proposed. Discarded when a new
    * leadership period (epoch) starts.
    */
-  private record CachedCheck(boolean open, long atNanos) {}
+  private record CachedFormatSupport(boolean open, long atNanos) {}
 
   /**
    * @param services the codes of this member's cluster services, such as file sets and datasets
@@ -84,19 +84,19 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * Returns whether records of this kind may be proposed, which requires that no member's release
    * is too old to read them.
    */
-  public boolean isOpen(Kind kind) {
-    return kind.isReadByAll() || isOpen(kind.code());
+  public boolean mayPropose(Kind kind) {
+    return kind.isReadByAll() || mayPropose(kind.code());
   }
 
   /** Returns whether log entries of the given format may be proposed. */
-  public synchronized boolean isOpen(int formatCode) {
+  public synchronized boolean mayPropose(int formatCode) {
     long now = table.epoch();
     if (now != epoch) {
       epoch = now;
       cachedChecks.clear();
     }
     long at = System.nanoTime();
-    CachedCheck before = cachedChecks.get(formatCode);
+    CachedFormatSupport before = cachedChecks.get(formatCode);
     if (before != null && (before.open() || at - before.atNanos() < RECHECK_INTERVAL.toNanos())) {
       return before.open();
     }
@@ -104,7 +104,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
     boolean open =
         members.membersNotConfirmingFormat(formatCode).isEmpty()
             || mayScanState && isFormatInReplicatedState(formatCode);
-    cachedChecks.put(formatCode, new CachedCheck(open, at));
+    cachedChecks.put(formatCode, new CachedFormatSupport(open, at));
     return open;
   }
 
@@ -130,7 +130,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   @Override
   public void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException {
     for (int formatCode : EntryCodec.forms(entry)) {
-      if (!isOpen(formatCode)) {
+      if (!mayPropose(formatCode)) {
         String why =
             Kind.isCode(formatCode)
                 ? Kind.ofCode(formatCode).word()
@@ -167,7 +167,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
             inGracePeriod && formatCode == LABELS
                     || !leads
                     || !wasFormatRequested(formatCode)
-                    || isOpen(formatCode)
+                    || mayPropose(formatCode)
                 ? members.membersLackingFormat(formatCode)
                 : members.membersNotConfirmingFormat(formatCode);
     return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()

@@ -63,17 +63,17 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
 
   @Override
   public void offer(SessionRecord record) {
-    warnIfDropped(collected.put(record));
+    warnOnceIfQueueOverflowed(collected.put(record));
     wake.run();
   }
 
   @Override
   public void requeue(SessionRecord record) {
-    warnIfDropped(pending.putIfNewer(record));
+    warnOnceIfQueueOverflowed(pending.putIfNewer(record));
     wake.run();
   }
 
-  private void warnIfDropped(boolean queued) {
+  private void warnOnceIfQueueOverflowed(boolean queued) {
     if (!queued && overflowing.compareAndSet(false, true)) {
       log.warn(
           "{}: The queue of sessions to forward to the leader is full. Further sessions are not"
@@ -103,9 +103,9 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
     for (SessionRecord record : collected.removeMatching(each -> each.usedMs() <= vipUntilMs)) {
       SessionRecord held = table.get(record.key());
       if (held == null) {
-        warnIfDropped(pending.put(record));
+        warnOnceIfQueueOverflowed(pending.put(record));
       } else if (record.usedMs() > held.usedMs()) {
-        warnIfDropped(
+        warnOnceIfQueueOverflowed(
             pending.put(record.sameTarget(held) ? record : resolveBackendConflict(record, held)));
       }
     }
@@ -129,7 +129,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
     return local.queryEndpoint(end -> end.source().reconcile(record, held), record);
   }
 
-  Outbox pending() {
+  Outbox recordsAwaitingAcknowledgement() {
     return pending;
   }
 

@@ -53,7 +53,7 @@ final class RecordForwarder {
    * @param requestSender sends a request to a member, which may be the local member
    * @param aheadMs supplies how many milliseconds the clock that timestamped the replicated records
    *     is ahead of this host's clock
-   * @param wake schedules a call of {@link #send}
+   * @param wake schedules a call of {@link #sendNextBatchToLeader}
    */
   RecordForwarder(
       String name,
@@ -79,7 +79,7 @@ final class RecordForwarder {
    * retry delay is running. If the leader has changed, sends immediately instead of waiting for the
    * previous request to time out.
    */
-  void send(String to) {
+  void sendNextBatchToLeader(String to) {
     if (!to.equals(leader)) {
       leader = to;
       requestNumber++;
@@ -87,7 +87,7 @@ final class RecordForwarder {
       failureLogged = false;
       retry.reset();
     }
-    if (busy || queue.pending().size() == 0) {
+    if (busy || queue.recordsAwaitingAcknowledgement().size() == 0) {
       return;
     }
     BatchBuilder batch = new BatchBuilder();
@@ -108,14 +108,15 @@ final class RecordForwarder {
   private List<SessionRecord> fillBatch(BatchBuilder batch) {
     long ahead = aheadMs.getAsLong();
     List<SessionRecord> taken = new ArrayList<>();
-    for (SessionRecord record : queue.pending().peek(EntryCodec.MAX_MUTATIONS)) {
+    for (SessionRecord record :
+        queue.recordsAwaitingAcknowledgement().peek(EntryCodec.MAX_MUTATIONS)) {
       try {
         if (!batch.add(new Mutation.Put(record.later(ahead)))) {
           break;
         }
         taken.add(record);
       } catch (IllegalArgumentException e) {
-        queue.pending().remove(record);
+        queue.recordsAwaitingAcknowledgement().remove(record);
         log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
       }
     }
@@ -144,10 +145,10 @@ final class RecordForwarder {
               + " stay queued for a retry. Cause: {}",
           name,
           leader,
-          queue.pending().size(),
+          queue.recordsAwaitingAcknowledgement().size(),
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
-    NodeLoop.Timer unused = thread.schedule(retry.next(), () -> resumeAfterRetryDelay(number));
+    NodeLoop.Timer unused = thread.schedule(retry.nextDelay(), () -> resumeAfterRetryDelay(number));
   }
 
   private void resumeAfterRetryDelay(long number) {

@@ -55,7 +55,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    * @param sender filters and sends the records
    * @param watch polls for the VIP
    */
-  public record Threads(NodeLoop node, NodeLoop sender, NodeLoop watch) {}
+  public record MergeThreads(NodeLoop node, NodeLoop sender, NodeLoop watch) {}
 
   private final String self;
   private final ReplicatedLog raft;
@@ -64,7 +64,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final BooleanSupplier readsLabels;
   private final LocalVipMonitor vipMonitor;
   private final Supplier<@Nullable LeaderFeeds> leading;
-  private final Threads threads;
+  private final MergeThreads threads;
 
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
@@ -91,7 +91,7 @@ public final class SessionMerge implements StatusPart, TableListener {
       BooleanSupplier readsLabels,
       LocalVipMonitor vipMonitor,
       Supplier<@Nullable LeaderFeeds> leading,
-      Threads threads) {
+      MergeThreads threads) {
     this.self = self;
     this.raft = raft;
     this.table = new LocalTimeTableView(table, aheadMs);
@@ -112,7 +112,7 @@ public final class SessionMerge implements StatusPart, TableListener {
           new RecordForwarder(
               name, queue, threads.sender(), this::sendRequest, aheadMs, this::scheduleForwarding));
       local.standbyController().setForwardingQueue(queue);
-      local.standbyController().tick(vipMonitor.vip());
+      local.standbyController().tick(vipMonitor.vipWatch());
     }
   }
 
@@ -126,12 +126,12 @@ public final class SessionMerge implements StatusPart, TableListener {
    * when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (vipMonitor.vip().mayBeHere()) {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
       vipSeenNanos = System.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.standbyController().tick(vipMonitor.vip());
+        local.standbyController().tick(vipMonitor.vipWatch());
       }
     }
   }
@@ -150,17 +150,17 @@ public final class SessionMerge implements StatusPart, TableListener {
     for (RecordForwarder forwarder : forwarders.values()) {
       waiting |= forwarder.queue().moveEligibleRecordsToPending(vipGone);
       if (leader != null) {
-        forwarder.send(leader);
+        forwarder.sendNextBatchToLeader(leader);
       }
     }
-    if ((waiting || hasPending()) && !recheckScheduled) {
+    if ((waiting || hasRecordsToForward()) && !recheckScheduled) {
       recheckScheduled = true;
       NodeLoop.Timer unused = threads.sender().schedule(RECHECK, this::onRecheckTimerExpired);
     }
   }
 
   private Duration timeSinceVipLeft() {
-    if (vipMonitor.vip().mayBeHere()) {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
@@ -184,7 +184,9 @@ public final class SessionMerge implements StatusPart, TableListener {
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    if (outcome != Outcome.APPLIED || !(entry instanceof Entry.Batch batch) || !hasPending()) {
+    if (outcome != Outcome.APPLIED
+        || !(entry instanceof Entry.Batch batch)
+        || !hasRecordsToForward()) {
       return;
     }
     long ahead = aheadMs.getAsLong();
@@ -195,7 +197,7 @@ public final class SessionMerge implements StatusPart, TableListener {
         if (forwarder != null) {
           forwarder
               .queue()
-              .pending()
+              .recordsAwaitingAcknowledgement()
               .removeIfNotNewerThan(key, put.session().later(-ahead).usedMs());
         }
       }
@@ -208,7 +210,7 @@ public final class SessionMerge implements StatusPart, TableListener {
    * the VIP has arrived.
    */
   private void onRecordCollected() {
-    if (vipMonitor.vip().mayBeHere()) {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.watch().execute(this::pollVip);
@@ -229,8 +231,9 @@ public final class SessionMerge implements StatusPart, TableListener {
     scheduleForwarding();
   }
 
-  private boolean hasPending() {
-    return forwarders.values().stream().anyMatch(each -> each.queue().pending().size() > 0);
+  private boolean hasRecordsToForward() {
+    return forwarders.values().stream()
+        .anyMatch(each -> each.queue().recordsAwaitingAcknowledgement().size() > 0);
   }
 
   /**

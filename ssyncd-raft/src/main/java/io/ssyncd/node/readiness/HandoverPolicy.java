@@ -212,6 +212,6 @@ public final class HandoverPolicy {
   public Duration onHandoverStarted() {
     handoverNanos = nowNanos;
     atHandover.putAll(problems);
-    return pause.next();
+    return pause.nextDelay();
   }
 }

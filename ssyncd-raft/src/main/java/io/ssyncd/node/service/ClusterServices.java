@@ -219,7 +219,7 @@ public final class ClusterServices {
 
     @Override
     public SortedMap<String, Bytes> notices() {
-      return members.serviceMessages(code);
+      return members.statusMessagesOfService(code);
     }
 
     @Override

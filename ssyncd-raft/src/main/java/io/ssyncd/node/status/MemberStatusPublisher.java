@@ -80,12 +80,12 @@ public final class MemberStatusPublisher {
         new MemberStatusMessage(
             raft.status().appliedIndex(),
             promotion.get().state(),
-            vipMonitor.vip().holdsVip(),
+            vipMonitor.vipWatch().holdsVip(),
             uncommitted.getAsBoolean(),
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
-            purged.compactedIndex(),
+            purged.lastCompactedPurgeIndex(),
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStates(),
@@ -113,7 +113,7 @@ public final class MemberStatusPublisher {
         new MemberStatusMessage(
             message.appliedIndex(),
             message.state(),
-            vipMonitor.vip().holdsVip(),
+            vipMonitor.vipWatch().holdsVip(),
             message.servedWithoutQuorum(),
             startedMs,
             FarmHealth.of(readiness),
@@ -138,7 +138,7 @@ public final class MemberStatusPublisher {
   }
 
   private Set<String> presentOptionalFeatures() {
-    return feeds.all().stream()
+    return feeds.activeFeeds().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)
         .map(Map.Entry::getKey)
@@ -147,7 +147,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, String> configurationDigests() {
     SortedMap<String, String> configurations = new TreeMap<>();
-    for (LocalFeed local : feeds.all()) {
+    for (LocalFeed local : feeds.activeFeeds()) {
       if (local.feed().kind().isProxy()) {
         local
             .queryEndpoint(Endpoint::configurationDigest, Optional.<String>empty())
@@ -159,7 +159,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, Bytes> backendStates() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
-    for (LocalFeed local : feeds.all()) {
+    for (LocalFeed local : feeds.activeFeeds()) {
       if (local.source().isIngesting()) {
         local
             .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())

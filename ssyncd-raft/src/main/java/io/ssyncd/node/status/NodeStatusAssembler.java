@@ -134,15 +134,15 @@ public final class NodeStatusAssembler {
    */
   private List<NodeStatus.FeedStatus> feedStatus() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
-    SortedSet<Feed> stopped = new TreeSet<>(feeds.configured());
-    for (LocalFeed local : feeds.all()) {
+    SortedSet<Feed> stopped = new TreeSet<>(feeds.configuredFeeds());
+    for (LocalFeed local : feeds.activeFeeds()) {
       all.add(local.status());
       stopped.remove(local.feed());
     }
     stopped.retainAll(table.stoppedFeeds());
     for (Feed feed : stopped) {
       all.add(
-          NodeStatus.FeedStatus.ofStopped(
+          NodeStatus.FeedStatus.ofStoppedReplication(
               feed,
               new NodeStatus.SinkStatus(
                   SinkState.IDLE.name(), since, null, List.of(), null, 0, 0)));
@@ -152,14 +152,14 @@ public final class NodeStatusAssembler {
 
   private List<NodeStatus.QueueStatus> queues() {
     List<NodeStatus.QueueStatus> all = new ArrayList<>();
-    for (LocalFeed local : feeds.all()) {
+    for (LocalFeed local : feeds.activeFeeds()) {
       FeedCounters counters = local.counters();
       all.add(
           new NodeStatus.QueueStatus(
               "intake " + local.feed(),
-              counters.depth(),
+              counters.queueDepth(),
               FeedIntake.MAX_KEYS,
-              counters.overflows()));
+              counters.queueOverflowCount()));
       all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
     }
     for (Kind kind : kindsToShow()) {
@@ -180,7 +180,7 @@ public final class NodeStatusAssembler {
    */
   private List<Kind> kindsToShow() {
     Set<Kind> live =
-        feeds.all().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
+        feeds.activeFeeds().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0)
         .toList();
@@ -197,24 +197,24 @@ public final class NodeStatusAssembler {
     if (outside != null) {
       // A daemon that is not a member gets this warning instead of no-quorum, because restoring a
       // quorum would not help it.
-      warnings.add(WarningCatalogue.NOT_A_MEMBER.with(outside));
+      warnings.add(WarningCatalogue.NOT_A_MEMBER.createWarning(outside));
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
       warnings.add(
-          WarningCatalogue.NO_QUORUM.with(
+          WarningCatalogue.NO_QUORUM.createWarning(
               describeMissingQuorum(log, all),
               WarningField.LAST_KNOWN.withValue(log.commitIndex() > 0)));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addLatePromotionWarning(view, warnings);
     warnings.addAll(members.warnings(all));
-    Warning differ = DigestChecker.warning(compared);
+    Warning differ = DigestChecker.digestMismatchWarning(compared);
     if (differ != null) {
       warnings.add(differ);
     }
     for (Kind kind : kindsToShow()) {
       if (limits.isFull(kind)) {
         warnings.add(
-            WarningCatalogue.TABLE_FULL.with(
+            WarningCatalogue.TABLE_FULL.createWarning(
                 "The limit of "
                     + limits.maxRecords(kind)
                     + " "
@@ -224,9 +224,11 @@ public final class NodeStatusAssembler {
                     + " new records were not replicated."));
       }
     }
-    for (LocalFeed local : feeds.all()) {
+    for (LocalFeed local : feeds.activeFeeds()) {
       String subject = WarningSubjects.ofFeed(local.feed());
-      local.warnings().forEach(each -> warnings.add(WarningField.SUBJECT.addTo(each, subject)));
+      local
+          .warnings()
+          .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
     }
     vipMonitor.warnings().forEach(warnings::add);
     Stream.concat(Stream.of(feeds::warning), warningSources.stream())
@@ -235,7 +237,7 @@ public final class NodeStatusAssembler {
         .forEach(warnings::add);
     statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
     return warnings.stream()
-        .map(each -> WarningSubjects.withDefaults(each, config.name()))
+        .map(each -> WarningSubjects.addDefaultMemberAndSubject(each, config.name()))
         .toList();
   }
 
@@ -269,7 +271,7 @@ public final class NodeStatusAssembler {
     if (raft.members().stream().filter(LogMember::voter).count() == 2
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
-          WarningCatalogue.TWO_NODES.with(
+          WarningCatalogue.TWO_NODES.createWarning(
               "The cluster has only two voters, so it loses its quorum if either fails. Add a"
                   + " witness on a third host."));
     }
@@ -281,7 +283,7 @@ public final class NodeStatusAssembler {
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();
       warnings.add(
-          WarningCatalogue.PROMOTION_LATE.with(
+          WarningCatalogue.PROMOTION_LATE.createWarning(
               "This member became leader "
                   + age / 1_000_000_000
                   + " s ago and is still restoring records"

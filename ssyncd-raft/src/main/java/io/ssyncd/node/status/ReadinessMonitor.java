@@ -145,11 +145,11 @@ public final class ReadinessMonitor {
 
   private void addFeedReadiness(Map<String, Readiness> subjects, boolean leads, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
-    List<Feed> configured = inputs.feeds().configured();
-    for (LocalFeed local : inputs.feeds().all()) {
+    List<Feed> configured = inputs.feeds().configuredFeeds();
+    for (LocalFeed local : inputs.feeds().activeFeeds()) {
       Feed feed = local.feed();
-      FeedReadiness.Setup setup =
-          new FeedReadiness.Setup(
+      FeedReadiness.RoleAndSettings setup =
+          new FeedReadiness.RoleAndSettings(
               leads,
               inputs.caughtUp().getAsBoolean(),
               configured.contains(feed),
@@ -176,7 +176,7 @@ public final class ReadinessMonitor {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findMemberThatMakesFeatureRequired(part.getKey());
+              : inputs.members().findPeerWithFeatureThisHostNeeds(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -218,7 +218,7 @@ public final class ReadinessMonitor {
             .filter(leader -> leader.readiness().reported())
             .isPresent();
     long records = 0;
-    for (LocalFeed local : inputs.feeds().all()) {
+    for (LocalFeed local : inputs.feeds().activeFeeds()) {
       records += local.standbyController().countOverdueRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
@@ -235,7 +235,7 @@ public final class ReadinessMonitor {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }
-    if (!inputs.vip().get().mayBeHere()) {
+    if (!inputs.vip().get().mayHoldVip()) {
       return Readiness.notReplicating("the member is the leader but does not hold the VIP");
     }
     for (Kind kind : Kind.values()) {

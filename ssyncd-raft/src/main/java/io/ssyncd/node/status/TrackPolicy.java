@@ -57,7 +57,7 @@ public final class TrackPolicy {
    * @param otherHasUncommitted whether another member has such sessions and is about to become
    *     leader
    */
-  TrackValue baseValue(
+  TrackValue trackValueForRoleAndQuorum(
       PromotionState.View view,
       LogStatus status,
       boolean uncommitted,
@@ -209,6 +209,6 @@ public final class TrackPolicy {
   }
 
   private TrackValue notReadyTrackValue(String why) {
-    return new TrackValue(TrackFile.notReadyValue(gate), why);
+    return new TrackValue(TrackFile.trackValueWhenNotReady(gate), why);
   }
 }

@@ -101,7 +101,7 @@ public final class TrackUpdater {
     this.maintenanceMode = maintenanceMode;
     this.hold = new VipHold(config.promotion().deadline());
     this.vipHolderHandover = vipHolderHandover;
-    int notReady = TrackFile.notReadyValue(config.promotion().gate());
+    int notReady = TrackFile.trackValueWhenNotReady(config.promotion().gate());
     IntSupplier atEnd = () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : notReady;
     this.track =
         config.promotion().trackFile().map(file -> new TrackFile(file, atEnd)).orElse(null);
@@ -132,9 +132,9 @@ public final class TrackUpdater {
    */
   public void start(Duration interval) {
     if (track != null) {
-      updateTrack();
-      awaitFirstWrite(CompletableFuture.runAsync(this::write, writer::execute));
-      writer.scheduleRepeating(interval, this::write);
+      recomputeTrackFileValue();
+      awaitFirstWrite(CompletableFuture.runAsync(this::writeTrackFile, writer::execute));
+      writer.scheduleRepeating(interval, this::writeTrackFile);
     }
   }
 
@@ -162,22 +162,22 @@ public final class TrackUpdater {
    */
   public void onLocalReplicaRestored() {
     policy.onLocalReplicaRestored();
-    updateTrack();
+    recomputeTrackFileValue();
   }
 
   /** Recomputes the track value, and writes the track file if the value has changed. */
-  public void updateTrack() {
+  public void recomputeTrackFileValue() {
     PromotionState.View view = promotion.get();
     long nanos = System.nanoTime();
     TrackPolicy.TrackValue now =
-        policy.baseValue(
+        policy.trackValueForRoleAndQuorum(
             view,
             raft.status(),
             uncommitted.getAsBoolean(),
             members.hasAnyServedWithoutQuorum(),
             nanos);
     MemberReadiness own = readiness.get();
-    boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vip().holdsVip();
+    boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
@@ -192,7 +192,7 @@ public final class TrackUpdater {
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isFaulted()) {
+      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.isKeepalivedInExternalFault()) {
         now =
             new TrackPolicy.TrackValue(
                 TrackFile.CANNOT_SERVE_ALL,
@@ -205,7 +205,7 @@ public final class TrackUpdater {
     currentValue = now;
     if (track != null && now.value() != before.value()) {
       log.info("The track file value for keepalived is now {}: {}.", now.value(), now.why());
-      writer.execute(this::write);
+      writer.execute(this::writeTrackFile);
     }
   }
 
@@ -213,10 +213,10 @@ public final class TrackUpdater {
     if (!vipFollowsLeader || own.problems().isEmpty()) {
       return TrackPolicy.ReadinessRank.BEST;
     }
-    if (transfers.canOtherMemberServeMore()) {
+    if (transfers.canAnotherMemberServeMoreClients()) {
       return TrackPolicy.ReadinessRank.SERVES_FEWER_CLIENTS;
     }
-    return successors.hasCandidateWhere(other -> Ranking.isBetter(other, own))
+    return successors.hasSuccessorWithAcceptableReadiness(other -> Ranking.isBetter(other, own))
         ? TrackPolicy.ReadinessRank.BEHIND
         : TrackPolicy.ReadinessRank.BEST;
   }
@@ -224,25 +224,25 @@ public final class TrackUpdater {
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
       TrackPolicy.TrackValue own, PromotionState.View view, long nanos) {
-    VipWatch vip = vipMonitor.vip();
+    VipWatch vip = vipMonitor.vipWatch();
     if (own.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (vipHolderHandover.isPending(view, vip)) {
+      if (vipHolderHandover.mustLeaveVipWithCurrentHolder(view, vip)) {
         return new TrackPolicy.TrackValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
                 + " holder may still be healthy");
       }
-      hold.onEntitledToVip();
+      hold.allowKeepingVipAfterStepDown();
       return own;
     }
     VipHold.VipLocation where =
         vip.holdsVip()
             ? VipHold.VipLocation.HERE
-            : vip.mayBeHere() ? VipHold.VipLocation.UNKNOWN : VipHold.VipLocation.ELSEWHERE;
+            : vip.mayHoldVip() ? VipHold.VipLocation.UNKNOWN : VipHold.VipLocation.ELSEWHERE;
     holding =
         hold.shouldKeepVip(
-            where, !transfers.canOtherMemberServeMore(), isSuccessorPromoted(), nanos);
+            where, !transfers.canAnotherMemberServeMoreClients(), isSuccessorPromoted(), nanos);
     return holding
         ? new TrackPolicy.TrackValue(
             TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")
@@ -259,17 +259,17 @@ public final class TrackUpdater {
    * Returns whether this former leader is keeping the VIP until the next leader is ready to take
    * it. Thread-safe.
    */
-  public boolean isHoldingVip() {
+  public boolean isKeepingVipForSuccessor() {
     return holding;
   }
 
   /**
    * Returns whether this host has a VRRP priority high enough to keep the VIP, and is not known to
-   * lack the VIP. The result can also be true during an election, whereas {@link #isHoldingVip}
-   * covers only a former leader that waits for its successor.
+   * lack the VIP. The result can also be true during an election, whereas {@link
+   * #isKeepingVipForSuccessor} covers only a former leader that waits for its successor.
    */
-  public boolean claimsVip() {
-    return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vip().mayBeHere();
+  public boolean mayHoldVipWithHighPriority() {
+    return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 
   /** Returns the longest time for which this member keeps the VIP for the next leader. */
@@ -285,11 +285,11 @@ public final class TrackUpdater {
   public void setStalled(boolean now) {
     if (stalled != now) {
       stalled = now;
-      writer.execute(this::write);
+      writer.execute(this::writeTrackFile);
     }
   }
 
-  private void write() {
+  private void writeTrackFile() {
     if (track != null) {
       track.write(
           stalled
@@ -303,7 +303,7 @@ public final class TrackUpdater {
    * null if there is none, the cluster has records, or this host serves the clients.
    */
   private @Nullable String describePossibleServingMember() {
-    boolean served = vipMonitor.vip().mayBeHere() || uncommitted.getAsBoolean();
+    boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();
     if (served || !table.counts().isEmpty()) {
       return null;
     }
@@ -311,7 +311,7 @@ public final class TrackUpdater {
       return "another member has served clients and must become leader first to replicate its"
           + " sessions";
     }
-    List<String> uncontacted = members.balancersNeverContacted();
+    List<String> uncontacted = members.balancersWithoutStatusMessage();
     if (!uncontacted.isEmpty()) {
       return String.join(", ", uncontacted)
           + " has never been reachable from this member, and may be serving clients";
@@ -326,7 +326,7 @@ public final class TrackUpdater {
     if (left != null) {
       return "this member does not restore " + left;
     }
-    return vipMonitor.vip().isKnown() || !table.counts().isEmpty()
+    return vipMonitor.vipWatch().isVipLocationKnown() || !table.counts().isEmpty()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
             + " because promotion.vip is not set";

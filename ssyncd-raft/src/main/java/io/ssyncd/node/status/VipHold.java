@@ -47,7 +47,7 @@ final class VipHold {
    * Records that this member's own state entitles it to the VIP, so that it may keep the VIP
    * briefly after stepping down.
    */
-  void onEntitledToVip() {
+  void allowKeepingVipAfterStepDown() {
     served = true;
     sinceNanos = null;
     promotedNanos = null;

@@ -19,7 +19,7 @@ final class KeepalivedHealthProbe {
    */
   private static final long LONG_QUEUE_BYTES = 64 * 1024;
 
-  private final VipWatch.Host host;
+  private final VipWatch.HostNetworkState host;
   private final List<InetAddress> addresses;
 
   /** Whether keepalived should be running. Stays false if another program moves the VIP. */
@@ -34,7 +34,7 @@ final class KeepalivedHealthProbe {
    *     namespace; otherwise it is expected only after it was seen once
    */
   KeepalivedHealthProbe(
-      VipWatch.Host host, List<InetAddress> addresses, boolean expectsKeepalived) {
+      VipWatch.HostNetworkState host, List<InetAddress> addresses, boolean expectsKeepalived) {
     this.host = host;
     this.addresses = addresses;
     this.expectsKeepalived = expectsKeepalived;
@@ -67,7 +67,7 @@ final class KeepalivedHealthProbe {
     if (hung) {
       return "keepalived is hung and does not read incoming VRRP advertisements";
     }
-    return expectsKeepalived && !running ? VipRefusalDetector.NOT_RUNNING : null;
+    return expectsKeepalived && !running ? VipBlockerDetector.NOT_RUNNING : null;
   }
 
   /**

@@ -16,7 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Reads the state of this network namespace from the kernel. It needs no privileges. */
-final class KernelHost implements VipWatch.Host {
+final class KernelHost implements VipWatch.HostNetworkState {
   private static final List<Path> RAW_SOCKETS =
       List.of(Path.of("/proc/net/raw"), Path.of("/proc/net/raw6"));
 

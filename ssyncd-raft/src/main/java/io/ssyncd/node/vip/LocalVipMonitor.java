@@ -32,7 +32,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final @Nullable VrrpStateTracker states;
   private final @Nullable NotifyFifo fifo;
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
-  private final VipRefusalDetector refusal;
+  private final VipBlockerDetector refusal;
   private volatile @Nullable String refusalReason;
 
   /**
@@ -40,7 +40,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param onVipMoved called on that thread when the VIP has arrived or left
    */
   public LocalVipMonitor(
-      NodeConfig config, VipWatch.Host host, NodeLoop pollLoop, Runnable onVipMoved) {
+      NodeConfig config, VipWatch.HostNetworkState host, NodeLoop pollLoop, Runnable onVipMoved) {
     NodeConfig.Following following = config.promotion().following();
     boolean readsNotifyFifo = following.notifyFifo().isPresent() && !config.witness();
     this.pollLoop = pollLoop;
@@ -59,7 +59,7 @@ public final class LocalVipMonitor implements AutoCloseable {
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
     this.refusal =
-        new VipRefusalDetector(
+        new VipBlockerDetector(
             states == null ? new VrrpStateTracker(List.of()) : states,
             config.promotion().drawsAddress());
   }
@@ -74,7 +74,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
   }
 
-  public VipWatch vip() {
+  public VipWatch vipWatch() {
     return vip;
   }
 
@@ -86,22 +86,22 @@ public final class LocalVipMonitor implements AutoCloseable {
    */
   public Readiness readiness(int trackValue) {
     String obstacle = keepalivedProbe == null ? null : keepalivedProbe.vipUnavailableReason();
-    String reason = refusal.evaluateRefusalReason(trackValue, obstacle, System.nanoTime());
+    String reason = refusal.findReasonHostCannotGetVip(trackValue, obstacle, System.nanoTime());
     refusalReason = reason;
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
   }
 
   /** Returns whether keepalived should be running on this host, but is not. */
-  public boolean isKeepalivedGone() {
-    return VipRefusalDetector.NOT_RUNNING.equals(refusalReason);
+  public boolean isKeepalivedUnexpectedlyStopped() {
+    return VipBlockerDetector.NOT_RUNNING.equals(refusalReason);
   }
 
   /**
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
    * ssyncd's track file. Call only on the node's event loop thread.
    */
-  public boolean isFaulted() {
-    return refusal.isFaulted();
+  public boolean isKeepalivedInExternalFault() {
+    return refusal.isKeepalivedInExternalFault();
   }
 
   /**
@@ -120,7 +120,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
   }
 
-  private void onNotification(VrrpLine line) {
+  private void onNotification(VrrpNotification line) {
     if (states != null && states.applyNotification(line)) {
       pollLoop.execute(this::poll);
       var unused = pollLoop.schedule(REPOLL_DELAY, this::poll);
@@ -135,7 +135,7 @@ public final class LocalVipMonitor implements AutoCloseable {
             Optional.ofNullable(refusalReason)
                 .map(
                     why ->
-                        WarningCatalogue.VIP_REFUSED.with(
+                        WarningCatalogue.VIP_REFUSED.createWarning(
                             "This host cannot take the VIP: " + why + ".")))
         .flatMap(Optional::stream);
   }

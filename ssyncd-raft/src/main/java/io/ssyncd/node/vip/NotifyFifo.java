@@ -51,7 +51,7 @@ final class NotifyFifo implements AutoCloseable {
    * @param member the member's name, used in the thread name
    * @param lineConsumer receives each parsed line on the reader thread
    */
-  NotifyFifo(Path file, String member, Consumer<VrrpLine> lineConsumer) {
+  NotifyFifo(Path file, String member, Consumer<VrrpNotification> lineConsumer) {
     this.file = file;
     this.lines = new VrrpLineDecoder(lineConsumer);
     this.reader = Threads.newDaemon("ssyncd-keepalived-" + member, this::run);
@@ -176,7 +176,7 @@ final class NotifyFifo implements AutoCloseable {
                 + " to this path"
             : String.valueOf(e.getMessage());
     Warning found =
-        WarningCatalogue.NOTIFY_FIFO.with(
+        WarningCatalogue.NOTIFY_FIFO.createWarning(
             "keepalived notifications cannot be read from " + file + ": " + what + ".");
     if (!found.equals(warning)) {
       log.warn("{}", found.text());

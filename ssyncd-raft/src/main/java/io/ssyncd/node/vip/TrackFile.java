@@ -100,14 +100,14 @@ public final class TrackFile {
    * Returns the track value for a member that is not ready. With {@code promotion.gate = strict},
    * the value puts keepalived into FAULT; otherwise the value is 0.
    */
-  public static int notReadyValue(NodeConfig.Gate gate) {
+  public static int trackValueWhenNotReady(NodeConfig.Gate gate) {
     return gate == NodeConfig.Gate.STRICT ? FORCE_FAULT : NOT_READY;
   }
 
   public @Nullable Warning warning() {
     Long since = writingSince;
     if (since != null && System.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
-      return WarningCatalogue.TRACK_FILE.with(
+      return WarningCatalogue.TRACK_FILE.createWarning(
           "Writing the track file "
               + file
               + " has been blocked for more than "
@@ -158,7 +158,7 @@ public final class TrackFile {
       }
       warning = null;
     } catch (IOException e) {
-      boolean gone = lastWrittenValue <= value || tryDelete();
+      boolean gone = lastWrittenValue <= value || tryDeleteOutdatedFile();
       String text =
           "The track file "
               + file
@@ -171,13 +171,13 @@ public final class TrackFile {
       if (warning == null) {
         log.warn(text);
       }
-      warning = WarningCatalogue.TRACK_FILE.with(text);
+      warning = WarningCatalogue.TRACK_FILE.createWarning(text);
     } finally {
       writingSince = null;
     }
   }
 
-  private boolean tryDelete() {
+  private boolean tryDeleteOutdatedFile() {
     try {
       boolean unused = Files.deleteIfExists(file);
       lastWrittenValue = NOT_READY;

@@ -23,7 +23,7 @@ public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
 
   private final List<InetAddress> addresses;
-  private final Host host;
+  private final HostNetworkState host;
   private final @Nullable VrrpStateTracker states;
   private volatile Location location;
   private volatile @Nullable Warning warning;
@@ -37,7 +37,7 @@ public final class VipWatch {
 
   /** Provides the host's network state, so that tests can replace it. */
   @FunctionalInterface
-  public interface Host {
+  public interface HostNetworkState {
     /** Returns whether the address is assigned to one of this host's network interfaces. */
     boolean hasAddress(InetAddress address) throws SocketException;
 
@@ -58,13 +58,13 @@ public final class VipWatch {
     }
 
     /** The implementation that reads the real network state from the kernel. */
-    Host KERNEL = new KernelHost();
+    HostNetworkState KERNEL = new KernelHost();
   }
 
   /**
    * @param states the VRRP states that keepalived reports; null if no notify FIFO is configured
    */
-  VipWatch(List<InetAddress> addresses, Host host, @Nullable VrrpStateTracker states) {
+  VipWatch(List<InetAddress> addresses, HostNetworkState host, @Nullable VrrpStateTracker states) {
     this.addresses = addresses;
     this.host = host;
     this.states = states;
@@ -75,7 +75,7 @@ public final class VipWatch {
    * Returns whether VIP detection is configured, through either addresses or keepalived's notify
    * FIFO.
    */
-  boolean isWatching() {
+  boolean isVipDetectionConfigured() {
     return !addresses.isEmpty() || states != null;
   }
 
@@ -83,12 +83,12 @@ public final class VipWatch {
    * Returns whether the VIP's location is known. It is unknown if detection is not configured or
    * keepalived has not reported yet.
    */
-  public boolean isKnown() {
+  public boolean isVipLocationKnown() {
     return location != Location.UNKNOWN;
   }
 
   /** Returns true unless the VIP is known to be absent from this host. */
-  public boolean mayBeHere() {
+  public boolean mayHoldVip() {
     return location != Location.ELSEWHERE;
   }
 
@@ -107,7 +107,7 @@ public final class VipWatch {
 
   /** Returns the VIP's location for status output: here, elsewhere, unknown or unwatched. */
   public String locationName() {
-    if (!isWatching()) {
+    if (!isVipDetectionConfigured()) {
       return "unwatched";
     }
     return location.name().toLowerCase(Locale.ROOT);
@@ -125,7 +125,7 @@ public final class VipWatch {
   boolean poll() {
     Location before = location;
     if (!addresses.isEmpty()) {
-      checkInterfaces();
+      updateLocationFromInterfaces();
     } else if (states != null) {
       updateLocationFromVrrpState(states.isAnyMaster());
     }
@@ -135,7 +135,7 @@ public final class VipWatch {
     return before != location;
   }
 
-  private void checkInterfaces() {
+  private void updateLocationFromInterfaces() {
     try {
       boolean now = false;
       for (InetAddress address : addresses) {
@@ -150,7 +150,7 @@ public final class VipWatch {
         log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }
       warning =
-          WarningCatalogue.VIP_UNKNOWN.with(
+          WarningCatalogue.VIP_UNKNOWN.createWarning(
               "Cannot read this host's IP addresses, so the VIP holder is unknown: " + e);
     }
   }
@@ -160,7 +160,7 @@ public final class VipWatch {
     warning =
         master != null
             ? null
-            : WarningCatalogue.VIP_UNKNOWN.with(
+            : WarningCatalogue.VIP_UNKNOWN.createWarning(
                 "This member cannot tell whether it holds the VIP, because keepalived has sent no"
                     + " notification since the daemon started. Set promotion.vip.");
   }

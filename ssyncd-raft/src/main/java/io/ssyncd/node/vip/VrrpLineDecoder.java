@@ -21,7 +21,7 @@ final class VrrpLineDecoder {
 
   private static final Logger log = LoggerFactory.getLogger(VrrpLineDecoder.class);
 
-  private final Consumer<VrrpLine> lineConsumer;
+  private final Consumer<VrrpNotification> lineConsumer;
   private final byte[] line = new byte[MAX_LINE];
   private int length;
   private boolean tooLong;
@@ -31,7 +31,7 @@ final class VrrpLineDecoder {
   /**
    * @param lineConsumer receives each parsed line on the thread that calls {@link #accept}
    */
-  VrrpLineDecoder(Consumer<VrrpLine> lineConsumer) {
+  VrrpLineDecoder(Consumer<VrrpNotification> lineConsumer) {
     this.lineConsumer = lineConsumer;
   }
 
@@ -73,12 +73,12 @@ final class VrrpLineDecoder {
     reset();
     try {
       if (cut) {
-        throw new VrrpLine.MalformedLineException("is longer than " + MAX_LINE + " bytes");
+        throw new VrrpNotification.MalformedLineException("is longer than " + MAX_LINE + " bytes");
       }
-      VrrpLine read = VrrpLine.parse(text);
+      VrrpNotification read = VrrpNotification.parse(text);
       lines.incrementAndGet();
       lineConsumer.accept(read);
-    } catch (VrrpLine.MalformedLineException e) {
+    } catch (VrrpNotification.MalformedLineException e) {
       logMalformedLine(text, e.reason());
     }
   }

@@ -74,7 +74,7 @@ final class VrrpStateTracker {
    *
    * @return whether the state of a monitored instance changed
    */
-  synchronized boolean applyNotification(VrrpLine line) {
+  synchronized boolean applyNotification(VrrpNotification line) {
     if (line.group()
         || !monitoredInstances.isEmpty() && !monitoredInstances.contains(line.name())) {
       return false;
@@ -125,7 +125,7 @@ final class VrrpStateTracker {
     return true;
   }
 
-  private void logStateChange(VrrpLine line) {
+  private void logStateChange(VrrpNotification line) {
     changes
         .toSay(System.nanoTime())
         .ifPresent(
@@ -164,7 +164,7 @@ final class VrrpStateTracker {
    * Returns whether every instance has VRRP priority 1. Returns false if the priorities are
    * unknown.
    */
-  synchronized boolean haveAllLowestPriority() {
+  synchronized boolean allInstancesHavePriorityOne() {
     return reportsPriorities
         && !priorities.isEmpty()
         && priorities.values().stream().allMatch(each -> each == 1);

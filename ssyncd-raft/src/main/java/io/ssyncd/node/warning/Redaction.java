@@ -34,7 +34,7 @@ public final class Redaction {
    */
   public static Warning redactForStatusPage(Warning warning) {
     WarningCatalogue entry = WarningCatalogue.find(warning.code()).orElse(null);
-    if (entry != null && entry.privacy() == Privacy.PUBLIC) {
+    if (entry != null && entry.privacy() == WarningPrivacy.PUBLIC) {
       return warning;
     }
     Map<String, String> fields = new LinkedHashMap<>();

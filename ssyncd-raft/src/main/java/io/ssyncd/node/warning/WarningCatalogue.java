@@ -12,8 +12,8 @@ import java.util.Optional;
  * Every warning that ssyncd reports, with its severity, privacy, advice and fields. The code of an
  * entry is its name in lower case with hyphens. Released codes are never renamed or removed.
  *
- * <p>To add a warning, add an entry and create its instances with {@link #with}. If its advice
- * depends on a field, override {@link #advice}. Then regenerate docs/reference/warnings.md:
+ * <p>To add a warning, add an entry and create its instances with {@link #createWarning}. If its
+ * advice depends on a field, override {@link #advice}. Then regenerate docs/reference/warnings.md:
  *
  * <pre>
  * mvn -q compile -pl ssyncd-raft &amp;&amp; java -cp ssyncd-raft/target/classes \
@@ -31,7 +31,7 @@ public enum WarningCatalogue {
   NO_QUORUM(
       WarningTopic.CLUSTER,
       Severity.CRITICAL,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The cluster has no quorum",
       "Start the other members, or restore the network between them.",
       "No changes can be committed, because a majority of the members is unreachable or too slow.",
@@ -51,7 +51,7 @@ public enum WarningCatalogue {
   HALTED(
       WarningTopic.CLUSTER,
       Severity.CRITICAL,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The Raft log has halted",
       "Restart the daemon. Its log gives the cause.",
       "The Raft log has halted after an error, so this member no longer replicates. The message"
@@ -60,7 +60,7 @@ public enum WarningCatalogue {
   NOT_A_MEMBER(
       WarningTopic.CLUSTER,
       Severity.CRITICAL,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This daemon is not a member of the cluster",
       "Run ssyncdctl member add on a member, or stop this daemon.",
       "The other members do not recognise this daemon. Either this daemon has not been added yet,"
@@ -70,7 +70,7 @@ public enum WarningCatalogue {
   MEMBERS_DIFFER(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The configured members differ from the cluster's",
       "Update the list of members in the configuration file.",
       "The members in this member's configuration file differ from the cluster's membership. The"
@@ -79,7 +79,7 @@ public enum WarningCatalogue {
   NOT_READY(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A member is not ready for a failover",
       "Fix the cause on that member. Its log and status have details.",
       "A failover to this member would interrupt service, send clients to other backends, or be"
@@ -110,7 +110,7 @@ public enum WarningCatalogue {
   OUT_OF_SERVICE(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A member is in maintenance mode",
       "After the maintenance, run ssyncdctl maintenance off on that member.",
       "An operator has put a member into maintenance mode. The member still replicates, but does"
@@ -120,7 +120,7 @@ public enum WarningCatalogue {
   MEMBER_UNREACHABLE(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A member is unreachable",
       "Check that ssyncd runs on that host and that the network works.",
       "A member does not respond to requests on the cluster port.",
@@ -128,7 +128,7 @@ public enum WarningCatalogue {
   INBOUND_BLOCKED(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Other members cannot connect to this host",
       "Allow the cluster port in the firewalls, in both directions.",
       "This member can connect to the members that the message names, but they cannot connect to"
@@ -139,7 +139,7 @@ public enum WarningCatalogue {
   LAG(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A member lags behind the leader",
       "Check that host's disk and load.",
       "A member is more than 1,000 log entries or 5 s behind the leader.",
@@ -147,7 +147,7 @@ public enum WarningCatalogue {
   TWO_NODES(
       WarningTopic.CLUSTER,
       Severity.NOTICE,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The cluster has only two voters",
       "Add a witness: ssyncdctl member add NAME HOST:PORT --witness",
       "The cluster has two voters, so it has no quorum while either is down.",
@@ -156,7 +156,7 @@ public enum WarningCatalogue {
   WITNESS_LEADS(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A witness is the leader",
       "Start a balancer, or restore the network to one.",
       "A witness is the leader, and no balancer is reachable to take over.",
@@ -164,7 +164,7 @@ public enum WarningCatalogue {
   DIGEST_DIFFERS(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Members hold different records",
       "Find the diverged member with ssyncdctl diff, and rebuild its replica.",
       "The replicated state differs between members at the same log index. The message names the"
@@ -175,7 +175,7 @@ public enum WarningCatalogue {
   RESTORE_UNFINISHED(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A snapshot restore is unfinished",
       "Wait, repeat the restore, or run ssyncdctl snapshot abandon.",
       "A `snapshot restore` is in progress or was interrupted. The restore has not changed the"
@@ -184,7 +184,7 @@ public enum WarningCatalogue {
   CLOCK_OFFSET(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A member's clock is off",
       "Synchronise that host's clock with NTP.",
       "A member's clock is off by more than `cluster.clock-limit` (1 s). ssyncd estimates the"
@@ -195,7 +195,7 @@ public enum WarningCatalogue {
   SERVED_ALONE(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "This member served clients without a quorum",
       "Restore the quorum. This member then replicates its new sessions.",
       "This member served clients without a quorum, so it holds sessions that are not replicated."
@@ -206,7 +206,7 @@ public enum WarningCatalogue {
   CERTIFICATE_EXPIRES(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "This member's certificate expires soon or has expired",
       "Run ssyncd tls member NAME --out DIR on the CA host; copy the files here.",
       "This member's certificate expires within 14 days or has expired. After the certificate"
@@ -216,7 +216,7 @@ public enum WarningCatalogue {
   TLS_RENEWAL_FAILED(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The new TLS files cannot be used",
       "Fix the certificate and key files that cluster.tls names.",
       "The certificate or key files in `cluster.tls` have changed, and the new files cannot be"
@@ -225,7 +225,7 @@ public enum WarningCatalogue {
   PLAIN_TEXT(
       WarningTopic.CLUSTER,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Members communicate without TLS",
       "Run ssyncd tls init, or keep the members on a private network.",
       "Members communicate without TLS, so anyone who can read the network can read sessions."
@@ -237,7 +237,7 @@ public enum WarningCatalogue {
   NO_KEY(
       WarningTopic.CLUSTER,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The pair has no shared key",
       "Give both daemons the same --key-file.",
       "When two daemons run without a configuration file (pair mode) and with `--insecure`, they"
@@ -247,7 +247,7 @@ public enum WarningCatalogue {
   ALL_ADDRESSES(
       WarningTopic.CLUSTER,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The master in pair mode listens on all addresses",
       "Use -a or --bind, or restart after the backup has joined.",
       "In a pair of daemons without a configuration file, the master (`ssyncd -M`) listens on all"
@@ -259,7 +259,7 @@ public enum WarningCatalogue {
   POUND_UNREACHABLE(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Pound is not reachable",
       "Start that Pound with -s, and check http.socket-dir.",
       "No process listens on the farm's session socket. If keepalived is set up to keep the VIP on"
@@ -270,7 +270,7 @@ public enum WarningCatalogue {
   POUND_STALLED(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Pound does not respond",
       "If Pound stays hung, restart it.",
       "Pound accepted a request on its session socket and has not responded.",
@@ -280,7 +280,7 @@ public enum WarningCatalogue {
   POUND_GARBAGE(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The session socket does not speak Pound's protocol",
       "Check that the socket belongs to Zevenet's version of Pound.",
       "The data from a farm's session socket does not follow Pound's protocol. The message says"
@@ -289,7 +289,7 @@ public enum WarningCatalogue {
   POUND_PEER_REFUSED(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The session socket belongs to another user",
       "Stop that process, or set http.user to Pound's user.",
       "A farm's session socket belongs to another user's process, so the daemon neither reads from"
@@ -298,7 +298,7 @@ public enum WarningCatalogue {
   POUND_SOCKET_INVALID(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The path of the session socket is not a socket",
       "Check http.socket-dir.",
       "The path of a farm's session socket exists but is not a socket. The message gives the file"
@@ -307,7 +307,7 @@ public enum WarningCatalogue {
   POUND_SESSIONS_LIMIT(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Pound holds more sessions than the limit",
       "Raise http.max-sessions on all members.",
       "A Pound holds more sessions than `http.max-sessions`. The excess sessions are not"
@@ -316,7 +316,7 @@ public enum WarningCatalogue {
   POUND_DEAF(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Pound sends no session events",
       "Restart that Pound, or kill -9 its worker if it has a monitor process.",
       "Pound creates sessions but does not report them to ssyncd, so the sessions are not"
@@ -342,7 +342,7 @@ public enum WarningCatalogue {
   DEAF_LEADS(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The leader's Pound sends no session events",
       "Follow the advice for pound-deaf.",
       "This member is the leader, but one of its Pounds sends no session events (`pound-deaf`). If"
@@ -352,7 +352,7 @@ public enum WarningCatalogue {
   MEMBER_UNPREPARED(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A member would refuse sessions after a failover",
       "Run ssyncdctl status on that member for the cause.",
       "After a failover to this member, its Pound would refuse a farm's sessions. Usually"
@@ -366,7 +366,7 @@ public enum WarningCatalogue {
   CONFIGURATION_NEWER_THAN_PROCESS(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "pound.cfg changed after Pound started",
       "Restart that Pound.",
       "A farm's `pound.cfg` changed after Pound started and before this daemon read it, so Pound's"
@@ -381,7 +381,7 @@ public enum WarningCatalogue {
   RESTART_PENDING(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Pound has not read its changed pound.cfg",
       "Check ssyncdctl write --dry-run http, then restart that Pound.",
       "The services, backends or session settings in a farm's `pound.cfg` have changed since Pound"
@@ -391,7 +391,7 @@ public enum WarningCatalogue {
   CONFIGURATION_DIFFERS(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "pound.cfg differs between members",
       "Use the same services, session settings and backends on all members.",
       "A farm's `pound.cfg` differs between members in settings that affect sessions: listener"
@@ -403,7 +403,7 @@ public enum WarningCatalogue {
   CONFIGURATION_ERROR(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "pound.cfg cannot be parsed",
       "Fix the file and line named above.",
       "A farm's `pound.cfg` cannot be parsed, or belongs to another farm.",
@@ -411,7 +411,7 @@ public enum WarningCatalogue {
   NO_CONFIGURATION(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "pound.cfg does not exist",
       "Check the path in http.farms or http.config-pattern.",
       "A farm's `pound.cfg` does not exist. Sessions from this host's Pound are replicated, but no"
@@ -421,7 +421,7 @@ public enum WarningCatalogue {
   RENAMED_SERVICE(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Services have different names on this member",
       "Use the same service names everywhere; see ssyncdctl write --dry-run http.",
       "This host's Pound would refuse some replicated sessions, because their service has a"
@@ -432,7 +432,7 @@ public enum WarningCatalogue {
   SESSIONS_REFUSED(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This member's Pound would refuse sessions",
       "Use the same pound.cfg everywhere; see ssyncdctl write --dry-run http.",
       "Some replicated sessions do not fit this host's `pound.cfg`. Either the file has several"
@@ -444,7 +444,7 @@ public enum WarningCatalogue {
   GLOBAL_SESSIONS(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Sessions of Pound's global services are not replicated",
       "Move these services into a listener in pound.cfg.",
       "Pound does not report which global service (one outside any listener) a session belongs to,"
@@ -457,7 +457,7 @@ public enum WarningCatalogue {
   MAINTENANCE_UNKNOWN(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Backends disabled with poundctl would be enabled after a failover",
       "Check http.farms.FARM.poundctl.",
       "Backends that an operator disables with `poundctl` will be enabled again after a failover,"
@@ -467,7 +467,7 @@ public enum WarningCatalogue {
   POUNDCTL_FAILED(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "poundctl failed",
       "Check the program that the setting http.farms.FARM.poundctl names.",
       "ssyncd runs `poundctl` to verify its writes to Pound. The program failed, or ssyncd refuses"
@@ -477,7 +477,7 @@ public enum WarningCatalogue {
   FOLLOWER_TRAFFIC(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Clients reach a follower",
       "Move the VIP, or run ssyncdctl switch master on this member.",
       "A follower's Pound has received client traffic for 30 s. The message says whether the new"
@@ -488,7 +488,7 @@ public enum WarningCatalogue {
   NOT_KEPT_CURRENT(
       WarningTopic.POUND,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A standby's Pound is not up to date",
       "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
       "This follower's Pound lacks some replicated sessions, so a failover to it would be delayed."
@@ -503,7 +503,7 @@ public enum WarningCatalogue {
   SINK_FAILED(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Records could not be restored on this host",
       "Check that Pound runs or the rules are loaded. The write is retried.",
       "A write to Pound, an xt_recent table or an nftables map failed. The daemon retries the"
@@ -513,7 +513,7 @@ public enum WarningCatalogue {
   SINK_PARTIAL(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Some records could not be restored on this host",
       "Run ssyncdctl write all --dry-run for the records and reasons.",
       "When ssyncd last wrote replicated records to Pound or the kernel, some were refused or had a"
@@ -526,7 +526,7 @@ public enum WarningCatalogue {
   PROMOTION_LATE(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The promotion is taking longer than its deadline",
       "Wait. If the warning sink-failed is also shown, fix its cause.",
       "This member has been the leader for longer than `promotion.deadline`, and is still writing"
@@ -537,7 +537,7 @@ public enum WarningCatalogue {
   NOT_WRITTEN(
       WarningTopic.WRITES,
       Severity.NOTICE,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Some records would not be restored after a failover",
       "Enable or start the farm or record kind here, and check promotion.write.",
       "The cluster holds replicated records that this member would not write to Pound or the kernel"
@@ -549,7 +549,7 @@ public enum WarningCatalogue {
   CLEAR_FAILED(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Cleared records remain in the kernel",
       "Run ssyncdctl clear or purge again, or the records are replicated again.",
       "Records that `ssyncdctl clear` or `purge` removed from the replicated state are still in"
@@ -559,7 +559,7 @@ public enum WarningCatalogue {
   TABLE_FULL(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The limit on replicated records is reached",
       "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
       "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` is reached. New records are"
@@ -568,7 +568,7 @@ public enum WarningCatalogue {
   UNFIT_CHANGES(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Changes were too large for a Raft log entry",
       "This is a bug. Report it with the daemon's log.",
       "Within the last hour, some changes to sessions were not replicated, because they did not fit"
@@ -577,7 +577,7 @@ public enum WarningCatalogue {
   FEED_REFUSED(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Replication of a farm or record kind cannot start",
       "Fix the cause named above. The daemon retries every 30 s.",
       "Replication of a farm, of the xt_recent tables or of the nftables maps cannot be started on"
@@ -586,7 +586,7 @@ public enum WarningCatalogue {
   TOO_MANY_FEEDS(
       WarningTopic.WRITES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Replication is started for too many farms",
       "Stop some farms: ssyncdctl stop http FARM",
       "Replication is started for more than 256 farms. The farms beyond that limit are not"
@@ -596,7 +596,7 @@ public enum WarningCatalogue {
   TABLE_EMPTIED(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A kernel table or map was recreated empty",
       "Find out which program reloads the firewall rules so often.",
       "An xt_recent table or nftables map was recreated empty, for example by a firewall reload."
@@ -607,7 +607,7 @@ public enum WarningCatalogue {
   XT_RECENT_MISSING(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This host has no xt_recent tables",
       "Load the farm's rules, or set recent.enabled = false.",
       "This host has no `xt_recent` tables. The module is not loaded, or no rule uses it.",
@@ -615,7 +615,7 @@ public enum WarningCatalogue {
   TABLE_MISSING(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "An xt_recent table is missing",
       "Load the same iptables rules as on the other members.",
       "The cluster has entries for an xt_recent table that no iptables rule on this host uses, or"
@@ -626,7 +626,7 @@ public enum WarningCatalogue {
   TABLE_LIMIT(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "An xt_recent table is too small",
       "Give xt_recent the same ip_list_tot on all members.",
       "An xt_recent table on this host is too small for the replicated entries. The oldest"
@@ -635,7 +635,7 @@ public enum WarningCatalogue {
   TABLE_UNREADABLE(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A kernel table cannot be read",
       "Fix the cause named above. The read is retried.",
       "An xt_recent table or nftables map cannot be read, so its changes are not replicated. The"
@@ -644,7 +644,7 @@ public enum WarningCatalogue {
   JIFFIES_CLOCK(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The kernel's jiffies counter cannot be read",
       "Let the daemon read /proc/timer_list.",
       "The kernel's jiffies counter cannot be read, so the ages of xt_recent entries are unknown"
@@ -654,7 +654,7 @@ public enum WarningCatalogue {
   RECENT_FAILURE(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "An internal error occurred while reading kernel tables",
       "This is a bug. Report it with the daemon's log.",
       "An internal error prevented ssyncd from reading the xt_recent tables. The read is retried.",
@@ -662,7 +662,7 @@ public enum WarningCatalogue {
   TABLE_HITS(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Some xt_recent entries have too many hits to replicate in full",
       "Use a --hitcount of at most 4096.",
       "An xt_recent table has entries with more than 4,096 hits, but only the newest 4,096 hits of"
@@ -673,7 +673,7 @@ public enum WarningCatalogue {
   TABLE_SLOW(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A large table or map is polled infrequently",
       "Split the clients among several tables or maps, or expire them sooner.",
       "A kernel table is so large that ssyncd has slowed its polling. The warning appears when the"
@@ -685,7 +685,7 @@ public enum WarningCatalogue {
   REMOVAL_FAILED(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Expired entries cannot be removed",
       "Fix the cause named above. The daemon retries every 0.5 s.",
       "ssyncd cannot remove expired entries from a table in this host's kernel.",
@@ -693,7 +693,7 @@ public enum WarningCatalogue {
   CONNTRACK_FAILED(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The conntrack tool is not running",
       "Check that the daemon has CAP_NET_ADMIN; modprobe nf_conntrack_netlink.",
       "The `conntrack` program (set by `recent.conntrack`) is not running. ssyncd detects new"
@@ -703,7 +703,7 @@ public enum WarningCatalogue {
   CONNTRACK_SILENT(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "conntrack reports no new clients",
       "Run sysctl net.netfilter.nf_conntrack_events=1, or turn conntrack off.",
       "New clients appear in the kernel's tables, but conntrack has reported no new connections."
@@ -714,7 +714,7 @@ public enum WarningCatalogue {
   NFT_MAP_MISSING(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "An nftables map is missing",
       "Load the rules with nft -f FILE. Compare nft list maps with nft.maps.",
       "The cluster has elements for an nftables map that this host lacks or that `nft.maps`"
@@ -728,7 +728,7 @@ public enum WarningCatalogue {
   NFT_TYPE_DIFFERS(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "An nftables map is declared differently",
       "Compare nft -t list maps on all members, and use the same declaration.",
       "A map on this host cannot hold the replicated elements, because the map has different key or"
@@ -738,7 +738,7 @@ public enum WarningCatalogue {
   NFT_MAP_FULL(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "An nftables map is almost full",
       "Raise the map's size in the nftables rules on all members.",
       "An nftables map is 90% full. When the map is completely full, new clients are served but get"
@@ -747,7 +747,7 @@ public enum WarningCatalogue {
   NFT_MAPS_TWICE(
       WarningTopic.KERNEL,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "nft.maps has a duplicate",
       "Remove the duplicate name from nft.maps, or correct it if it is a typo.",
       "`nft.maps` contains the same name twice. This warning appears only in the daemon's log at"
@@ -756,7 +756,7 @@ public enum WarningCatalogue {
   NFT_UNAVAILABLE(
       WarningTopic.KERNEL,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The kernel's nftables cannot be queried through netlink",
       "Give the daemon CAP_NET_ADMIN, and run modprobe nf_tables.",
       "The daemon cannot query nftables through netlink. If possible, it runs the `nft` program"
@@ -766,7 +766,7 @@ public enum WarningCatalogue {
   VIP_ELSEWHERE(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The leader does not hold the VIP",
       "If this persists, move the VIP or run ssyncdctl switch backup.",
       "This member is the leader but does not hold the VIP, so it does not replicate its local"
@@ -778,7 +778,7 @@ public enum WarningCatalogue {
   VIP_TWICE(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Several hosts hold the VIP",
       "Check that keepalived runs on these hosts and that VRRP is not blocked.",
       "More than one host holds the VIP. The network is partitioned, or keepalived was killed and"
@@ -788,7 +788,7 @@ public enum WarningCatalogue {
   VIP_UNKNOWN(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The VIP holder is unknown",
       "Set promotion.vip.",
       "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
@@ -800,7 +800,7 @@ public enum WarningCatalogue {
   VIP_REFUSED(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "keepalived would not take the VIP on a host",
       "Start keepalived on that host. If it runs, read its log.",
       "On one host, keepalived would not take the VIP, whatever priority ssyncd writes to the track"
@@ -810,7 +810,7 @@ public enum WarningCatalogue {
   VIP_FLAPS(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The VIP is flapping",
       "Read keepalived's log for the cause.",
       "The VIP came to this host and left it at least twice within one minute, or within ten"
@@ -821,7 +821,7 @@ public enum WarningCatalogue {
   TRACK_FILE(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The track file cannot be written",
       "Check the permissions, free space and disk of the track file's directory.",
       "`promotion.track-file` cannot be written, or its disk hangs. If the outdated value in the"
@@ -831,7 +831,7 @@ public enum WarningCatalogue {
   NOTIFY_FIFO(
       WarningTopic.VIP,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "keepalived's notify FIFO cannot be read",
       "Start keepalived. It needs the line 'vrrp_notify_fifo THIS_FILE root'.",
       "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
@@ -843,7 +843,7 @@ public enum WarningCatalogue {
   FILES_DIFFER(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A file set is configured differently on members",
       "Give all members the same files.sets, then run ssyncdctl reload.",
       "The configuration of a [file set](../guides/file-sets.md) differs between members, one"
@@ -856,7 +856,7 @@ public enum WarningCatalogue {
   FILES_UNPUBLISHED(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Local edits are not published",
       "Review with ssyncdctl files diff SET; publish with files write SET.",
       "This host has a local edit to a file set that is not published to the other members. Either"
@@ -867,7 +867,7 @@ public enum WarningCatalogue {
   FILES_WITHHELD(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Some files of a file set are not replicated",
       "Fix each file as the message says, or exclude it on all members.",
       "The files that the message names are [not published](../guides/file-sets.md#withheld-files),"
@@ -879,7 +879,7 @@ public enum WarningCatalogue {
   FILES_NOT_STARTED(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A file set has not been started",
       "On the member with the correct files, run ssyncdctl files write SET.",
       "A [file set](../guides/file-sets.md) is configured, but no member has published its files to"
@@ -888,7 +888,7 @@ public enum WarningCatalogue {
   FILES_DISPLACED(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A local edit was replaced or rolled back",
       "Review the conflict copy, then run ssyncdctl files dismiss SET.",
       "A local edit to a file set was [overwritten or rolled"
@@ -903,7 +903,7 @@ public enum WarningCatalogue {
   FILES_ASIDE(
       WarningTopic.FILES,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This host has conflict copies of local edits",
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
       "This host has conflict copies: locally edited files that ssyncd saved before it overwrote"
@@ -917,7 +917,7 @@ public enum WarningCatalogue {
   FILES_BEHIND(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A member lacks the live version of a file set",
       "Fix the cause named above. The daemon retries.",
       "A member has not installed the current version of a file set, because its `check` program"
@@ -928,7 +928,7 @@ public enum WarningCatalogue {
   FILES_SHRUNK(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Most files of a file set have disappeared",
       "Check the mount, then run ssyncdctl files restore SET --last-known.",
       "More than half of a file set's files are gone on this host, its directory is missing, or"
@@ -940,7 +940,7 @@ public enum WarningCatalogue {
   FILES_ONE_COPY(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Only one member has the live version of a file set",
       "Start another member of the file set, so that it makes a second copy.",
       "Only one member has the current version of a file set. That version is lost if that member's"
@@ -949,7 +949,7 @@ public enum WarningCatalogue {
   FILES_UNWATCHED(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The kernel has no inotify watches left",
       "Raise fs.inotify.max_user_watches. Files are polled every 10 s.",
       "The kernel has no inotify watches left, so directories are polled every 10 s instead.",
@@ -957,7 +957,7 @@ public enum WarningCatalogue {
   FILES_SANDBOX(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The systemd unit blocks a file set",
       "Add the directory to the unit's files.conf drop-in, and restart ssyncd.",
       "The daemon's systemd unit prevents it from updating a file set on this host. The directory"
@@ -968,7 +968,7 @@ public enum WarningCatalogue {
   FILES_PROGRAM(
       WarningTopic.FILES,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A file set's check or reload program cannot be run",
       "Install the program, or check its path. Sessions are not affected.",
       "A file set's `check` or `reload` program cannot be run, so ssyncd cannot install new"
@@ -978,7 +978,7 @@ public enum WarningCatalogue {
   FILES_PLAIN_TEXT(
       WarningTopic.FILES,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Files are replicated without TLS",
       "Create certificates: ssyncd tls init",
       "Files, including private keys, travel between hosts in plain text. This warning appears only"
@@ -987,7 +987,7 @@ public enum WarningCatalogue {
   DATA_NOT_STARTED(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A dataset has not been started",
       "Make the member with the data the leader; run ssyncdctl data start SET.",
       "A [dataset](../guides/datasets.md)  is configured in `data.sets`, but its replication has"
@@ -997,7 +997,7 @@ public enum WarningCatalogue {
   DATA_NOT_LIVE(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A dataset is not live on the leader",
       "Find a replica with ssyncdctl data; run ssyncdctl switch master there.",
       "The leader has not made a dataset writable, so applications cannot use it. `ssyncdctl"
@@ -1007,7 +1007,7 @@ public enum WarningCatalogue {
   DATA_BEHIND(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "A replica of a dataset is out of date",
       "Run ssyncdctl status on that member; check data.limit and data.port.",
       "A member's replica of a dataset is missing or out of date, or that member reports a failure."
@@ -1019,7 +1019,7 @@ public enum WarningCatalogue {
   DATA_AWAY(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "An absent member will soon need a full dataset transfer",
       "Start that member before its absence exceeds the data.away setting.",
       "An absent member can catch up by an incremental transfer only while the other members keep"
@@ -1031,7 +1031,7 @@ public enum WarningCatalogue {
   DATA_FULL(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The pool of a dataset is full",
       "To free up space, lower data.keep or run ssyncdctl data drop NAME.",
       "The storage pool has too little free space for an incoming dataset snapshot, or less than"
@@ -1045,7 +1045,7 @@ public enum WarningCatalogue {
   DATA_BUSY(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A dataset is still in use on the former leader",
       "Stop the program or remove the mount. hooks.draining can automate this.",
       "This member is no longer the leader, but a program, a mount, a loop device or an overlay"
@@ -1056,7 +1056,7 @@ public enum WarningCatalogue {
   DATA_FAILED(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A dataset operation failed",
       "Fix the cause named above. The daemon retries.",
       "A dataset operation on this host failed. The daemon retries.",
@@ -1065,7 +1065,7 @@ public enum WarningCatalogue {
   DATA_ASIDE(
       WarningTopic.DATASETS,
       Severity.NOTICE,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Unreplicated data was kept as a preserved copy",
       "Recover any files you need, then run ssyncdctl data drop NAME.",
       "A dataset on this host may contain changes that were never replicated. To avoid overwriting"
@@ -1076,7 +1076,7 @@ public enum WarningCatalogue {
   DATA_NESTED(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Part of a dataset's directory is not replicated",
       "Use plain directories, or list the paths in data.sets.NAME.unreplicated.",
       "The leader's dataset contains a nested btrfs subvolume or another file system. The nested"
@@ -1087,7 +1087,7 @@ public enum WarningCatalogue {
   DATA_STRAY(
       WarningTopic.DATASETS,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A standby has files at a dataset's live path",
       "Copy needed files to the live dataset, then delete them on this standby.",
       "This standby has files at the path where the dataset is mounted after a failover. These"
@@ -1099,7 +1099,7 @@ public enum WarningCatalogue {
   DATA_DIFFER(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Members declare different datasets",
       "Give all members the same data.sets, and restart them one by one.",
       "The datasets in `data.sets` differ between members.",
@@ -1108,7 +1108,7 @@ public enum WarningCatalogue {
   DATA_PORT(
       WarningTopic.DATASETS,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The dataset port cannot be opened",
       "Stop the process on that port, or change data.port. The daemon retries.",
       "This member cannot listen on `data.port`, so no member can fetch datasets from it. The"
@@ -1117,7 +1117,7 @@ public enum WarningCatalogue {
   ADDRESS_LOOPBACK(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A member has a loopback address",
       "Use the member's network address, or correct /etc/hosts.",
       "A member's address resolves to loopback, but the cluster spans several hosts. Debian maps a"
@@ -1127,7 +1127,7 @@ public enum WarningCatalogue {
   BOUND_TO_LOOPBACK(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This member listens on a loopback address",
       "Correct this host's name in /etc/hosts or cluster.members, then restart.",
       "This member cannot connect to a member on another host, because its own address is a"
@@ -1137,7 +1137,7 @@ public enum WarningCatalogue {
   ADDRESS_UNRESOLVED(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A member's host name does not resolve",
       "Use an IP address, or add the name to /etc/hosts.",
       "A host name in `cluster.members` does not resolve on this host. This warning appears only in"
@@ -1146,7 +1146,7 @@ public enum WarningCatalogue {
   ADDRESS_NOT_LOCAL(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "This member's address is not configured on this host",
       "Check the settings node and cluster.members, and this host's interfaces.",
       "No network interface has this member's address. The daemon exits with code 75. If the sysctl"
@@ -1158,7 +1158,7 @@ public enum WarningCatalogue {
   SECTION_NOT_ENABLED(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A configuration section is ignored because it lacks enabled = true",
       "Set enabled = true in that section, or enabled = false to keep it off.",
       "The configuration file has a section such as `nft` or `recent` without the key `enabled`."
@@ -1169,7 +1169,7 @@ public enum WarningCatalogue {
   FORWARDING_OFF(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "IP forwarding is off",
       "Set the sysctl that the message names to 1, also in /etc/sysctl.d.",
       "An nftables farm has IPv4 or IPv6 DNAT rules, but IP forwarding is off for that address"
@@ -1180,7 +1180,7 @@ public enum WarningCatalogue {
   NOT_CHECKED(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A part of the setup could not be checked",
       "Run ssyncd --check as root, and check the resolver.",
       "ssyncd skipped a check of this host's setup, because a host name did not resolve within 2 s,"
@@ -1190,7 +1190,7 @@ public enum WarningCatalogue {
   DISK_LOW(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The disk of the Raft log is almost full",
       "Free up some space on the disk of the data directory.",
       "The disk of the Raft log has less than twice `cluster.min-free` of free space. Below"
@@ -1199,7 +1199,7 @@ public enum WarningCatalogue {
   DISK_FULL(
       WarningTopic.HOST,
       Severity.CRITICAL,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "The disk of the Raft log is full",
       "Free up space on the data directory's disk. The member then resumes.",
       "The member has stopped replicating or cannot start, because the disk of the Raft log has"
@@ -1210,7 +1210,7 @@ public enum WarningCatalogue {
   DATA_DIRECTORY_GONE(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The data directory was removed or replaced",
       "Restart this daemon while the other members are in sync.",
       "The data directory of a running member was removed or replaced.",
@@ -1219,7 +1219,7 @@ public enum WarningCatalogue {
   CONTROL_OPEN(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The permissions of the control socket are too wide",
       "Set control.mode = \"0660\" and use groups: docs/guides/access.md",
       "`control.mode` lets every user on this host control the cluster with `ssyncdctl`, and even"
@@ -1229,7 +1229,7 @@ public enum WarningCatalogue {
   KEY_READABLE(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The permissions of the TLS key are too wide",
       "Run chmod 600 on the private key file of cluster.tls.",
       "Every user on this host can read the private key of `cluster.tls`.",
@@ -1237,7 +1237,7 @@ public enum WarningCatalogue {
   OTHERS_CAN_CHANGE(
       WarningTopic.HOST,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The permissions of a trusted file are too wide",
       "Run the command in the message. The daemon keeps running meanwhile.",
       "A user or group other than root and the daemon's user can change a file that the daemon runs"
@@ -1250,7 +1250,7 @@ public enum WarningCatalogue {
   HOOK_FAILED(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A hook failed",
       "Read the hook's output in the daemon's log.",
       "A program in `hooks` returned an error, was killed by a signal, timed out or could not be"
@@ -1259,7 +1259,7 @@ public enum WarningCatalogue {
   HOOK_SKIPPED(
       WarningTopic.HOST,
       Severity.DEGRADED,
-      Privacy.PUBLIC,
+      WarningPrivacy.PUBLIC,
       "Hook runs were skipped",
       "Make the hooks faster, or shorten hooks.timeout.",
       "ssyncd skipped the oldest queued calls of hook programs, because the queue had reached its"
@@ -1268,7 +1268,7 @@ public enum WarningCatalogue {
   IMPORT_DISCONNECTED(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The legacy master is unreachable",
       "Check that the legacy master runs. The daemon retries.",
       "A running `ssyncdctl import` cannot reach the legacy master (the C++ ssyncd that it copies"
@@ -1278,7 +1278,7 @@ public enum WarningCatalogue {
   OLD_BACKUPS(
       WarningTopic.OLD_PAIR,
       Severity.NOTICE,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Legacy backups receive sessions in plain text",
       "Use a private network. Remove the legacy section after the migration.",
       "ssyncd sends all sessions, including their keys, in plain text to the legacy backups"
@@ -1289,7 +1289,7 @@ public enum WarningCatalogue {
   OLD_BACKUPS_NOT_SERVED(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The port for legacy backups cannot be opened",
       "Check legacy.listen. The daemon retries.",
       "The port in `legacy.listen` cannot be opened. The daemon retries.",
@@ -1297,7 +1297,7 @@ public enum WarningCatalogue {
   OLD_BACKUP_IDS(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Sessions with large ids are not sent to legacy backups",
       "There is no fix: the legacy protocol limits ids to 255.",
       "Sessions whose service or backend id is above 255 are not sent to standbys that run the C++"
@@ -1307,7 +1307,7 @@ public enum WarningCatalogue {
   OLD_BACKUP_PLACES(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "Sessions of unknown backends are not sent to legacy backups",
       "Give this host the same pound.cfg as the other members.",
       "Some sessions are not sent to standbys that run the C++ ssyncd, because the leader's"
@@ -1318,7 +1318,7 @@ public enum WarningCatalogue {
   OLD_BACKUP_SERVICES(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "A legacy backup stores the sessions of only one service per listener",
       "Avoid moving the VIP to that legacy backup, which lacks sessions.",
       "A Pound listener has sessions in several services, but a standby that runs the C++ ssyncd"
@@ -1329,7 +1329,7 @@ public enum WarningCatalogue {
   LEGACY_SOCKET(
       WarningTopic.OLD_PAIR,
       Severity.DEGRADED,
-      Privacy.PRIVATE,
+      WarningPrivacy.PRIVATE,
       "The legacy control socket cannot be created",
       "Stop the C++ ssyncd, and check control.legacy-socket.",
       "`control.legacy-socket` cannot be created, because its path is in use or any user may"
@@ -1350,7 +1350,7 @@ public enum WarningCatalogue {
   private final String code = name().toLowerCase(Locale.ROOT).replace('_', '-');
   private final WarningTopic topic;
   private final Severity severity;
-  private final Privacy privacy;
+  private final WarningPrivacy privacy;
   private final String title;
   private final String advice;
   private final String meaning;
@@ -1371,7 +1371,7 @@ public enum WarningCatalogue {
   WarningCatalogue(
       WarningTopic topic,
       Severity severity,
-      Privacy privacy,
+      WarningPrivacy privacy,
       String title,
       String advice,
       String meaning,
@@ -1420,9 +1420,9 @@ public enum WarningCatalogue {
    * @param text the event and its effect; the text must contain no client data if the status page
    *     may show this warning
    */
-  public Warning with(String text, WarningField.Value... values) {
+  public Warning createWarning(String text, WarningField.FieldValue... values) {
     Map<String, String> all = new HashMap<>();
-    for (WarningField.Value each : values) {
+    for (WarningField.FieldValue each : values) {
       all.put(each.field().key(), each.value());
     }
     return new Warning(code, text, all);
@@ -1455,7 +1455,7 @@ public enum WarningCatalogue {
     return severity;
   }
 
-  Privacy privacy() {
+  WarningPrivacy privacy() {
     return privacy;
   }
 
@@ -1467,7 +1467,7 @@ public enum WarningCatalogue {
     return meaning;
   }
 
-  String remedy() {
+  String remedyForManual() {
     return remedy;
   }
 

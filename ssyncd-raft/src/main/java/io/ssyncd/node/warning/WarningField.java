@@ -35,7 +35,7 @@ public enum WarningField {
       "`true` if this member has a local copy of the replicated sessions, which `ssyncdctl write"
           + " all --last-known` can write to Pound and the kernel without a quorum.");
 
-  public record Value(WarningField field, String value) {}
+  public record FieldValue(WarningField field, String value) {}
 
   private final String key;
   private final String meaning;
@@ -54,9 +54,9 @@ public enum WarningField {
     return meaning;
   }
 
-  /** Pairs this field with a value, for {@link WarningCatalogue#with}. */
-  public Value withValue(Object value) {
-    return new Value(this, value.toString());
+  /** Pairs this field with a value, for {@link WarningCatalogue#createWarning}. */
+  public FieldValue withValue(Object value) {
+    return new FieldValue(this, value.toString());
   }
 
   /** Returns this field's value in a warning, or null if it is absent. */
@@ -68,7 +68,7 @@ public enum WarningField {
    * Returns a copy of the warning with this field set, or the same warning if the field already has
    * a value.
    */
-  public Warning addTo(Warning warning, Object value) {
+  public Warning addToWarningIfAbsent(Warning warning, Object value) {
     if (warning.fields().containsKey(key)) {
       return warning;
     }

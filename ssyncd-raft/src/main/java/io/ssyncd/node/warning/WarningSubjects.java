@@ -33,13 +33,15 @@ public final class WarningSubjects {
    * member's name. The subject field defaults to "cluster" or "vip" if the warning belongs to one
    * of those topics.
    */
-  public static Warning withDefaults(Warning warning, String self) {
-    Warning located = WarningField.MEMBER.addTo(warning, self);
+  public static Warning addDefaultMemberAndSubject(Warning warning, String self) {
+    Warning located = WarningField.MEMBER.addToWarningIfAbsent(warning, self);
     WarningTopic topic =
         WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);
     if (topic == WarningTopic.CLUSTER) {
-      return WarningField.SUBJECT.addTo(located, "cluster");
+      return WarningField.SUBJECT.addToWarningIfAbsent(located, "cluster");
     }
-    return topic == WarningTopic.VIP ? WarningField.SUBJECT.addTo(located, "vip") : located;
+    return topic == WarningTopic.VIP
+        ? WarningField.SUBJECT.addToWarningIfAbsent(located, "vip")
+        : located;
   }
 }

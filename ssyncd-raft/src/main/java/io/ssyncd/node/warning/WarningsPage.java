@@ -78,7 +78,7 @@ public final class WarningsPage {
               "`" + entry.code() + "`",
               entry.severity().lowerCaseName() + ", " + privacy,
               entry.meaning(),
-              entry.remedy());
+              entry.remedyForManual());
         }
       }
     }

@@ -18,7 +18,7 @@ public final class PackedMap {
   private static final int SEGMENT_BYTES = 2048;
 
   private final int keyPrefixBytes;
-  private final Hash hash;
+  private final KeyHasher hash;
   private byte[][] segments;
   private int segmentCount = 1;
   private int size;
@@ -31,7 +31,7 @@ public final class PackedMap {
   private final AtomicLong viewGeneration = new AtomicLong();
 
   /** A hash function for encoded keys. */
-  interface Hash {
+  interface KeyHasher {
     long hash(byte[] from, int offset, int length);
   }
 
@@ -40,7 +40,7 @@ public final class PackedMap {
    * the array.
    */
   @FunctionalInterface
-  public interface Reader<T extends @Nullable Object> {
+  public interface RecordDecoder<T extends @Nullable Object> {
     /** Decodes the record in the given range of the array. */
     T read(byte[] from, int offset, int length);
   }
@@ -64,7 +64,7 @@ public final class PackedMap {
     this(keyPrefixBytes, SipHash.RANDOMLY_KEYED);
   }
 
-  PackedMap(int keyPrefixBytes, Hash hash) {
+  PackedMap(int keyPrefixBytes, KeyHasher hash) {
     this.keyPrefixBytes = keyPrefixBytes;
     this.hash = hash;
     this.segments = new byte[][] {PackedSegment.allocate(0, 0, 0)};
@@ -100,7 +100,7 @@ public final class PackedMap {
       segments[segmentIndex] = PackedSegment.replace(copyIfShared(segment), found, record, length);
       bytes += length - before;
     }
-    resize();
+    splitOrMergeSegmentIfNeeded();
     return true;
   }
 
@@ -123,12 +123,12 @@ public final class PackedMap {
     segments[segmentIndex] = PackedSegment.remove(copyIfShared(segment), found);
     size--;
     bytes -= length;
-    resize();
+    splitOrMergeSegmentIfNeeded();
     return true;
   }
 
   /** Returns the record with the given key, decoded by {@code reader}, or null if there is none. */
-  public <T> @Nullable T get(byte[] key, Reader<T> reader) {
+  public <T> @Nullable T get(byte[] key, RecordDecoder<T> reader) {
     int keyHash = (int) hash.hash(key, 0, key.length);
     byte[] segment = segments[segmentIndex(keyHash)];
     int found = PackedSegment.find(segment, keyHash, key, key.length);
@@ -170,7 +170,7 @@ public final class PackedMap {
    * Splits or merges one segment if the average segment size requires it. Never splits into more
    * segments than records.
    */
-  private void resize() {
+  private void splitOrMergeSegmentIfNeeded() {
     if (bytes > (long) segmentCount * SEGMENT_BYTES && segmentCount < size) {
       splitNextSegment();
     } else if (bytes < (long) segmentCount * (SEGMENT_BYTES / 2) && segmentCount > 1) {

@@ -9,7 +9,7 @@ import java.security.SecureRandom;
  * SipHash-1-3 (Aumasson and Bernstein, 2012). Clients choose the hashed session keys, but cannot
  * find collisions without the secret hash key.
  */
-final class SipHash implements PackedMap.Hash {
+final class SipHash implements PackedMap.KeyHasher {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 

@@ -476,12 +476,13 @@ class AtomixGuardsTest {
   }
 
   private static Transport transport(LogConfig config, String self) {
-    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+    Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
     config
         .members()
         .forEach(
             (name, where) ->
-                members.put(name, new TransportIdentity.Endpoint(where.host(), where.port())));
+                members.put(
+                    name, new TransportIdentity.MemberEndpoint(where.host(), where.port())));
     return new Transport(
         new TransportIdentity(config.cluster(), self, members), (from, to) -> true);
   }

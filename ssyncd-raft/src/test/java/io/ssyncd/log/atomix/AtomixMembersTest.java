@@ -230,12 +230,13 @@ class AtomixMembersTest extends MembersContract {
   }
 
   private static Transport fakeLeaderTransport(LogConfig config) {
-    Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+    Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
     config
         .members()
         .forEach(
             (name, where) ->
-                members.put(name, new TransportIdentity.Endpoint(where.host(), where.port())));
+                members.put(
+                    name, new TransportIdentity.MemberEndpoint(where.host(), where.port())));
     return new Transport(
         new TransportIdentity(config.cluster(), config.member(), members), (from, to) -> true);
   }

@@ -9,7 +9,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
-import io.ssyncd.log.atomix.storage.ConfigurationFile;
+import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -211,7 +211,7 @@ class DamagedFilesTest {
       Path dataDirectory = copy(number);
       byte[] wrong = flipRandomBit(right, random, used);
       Files.write(dataDirectory.resolve("ssyncd.conf"), wrong);
-      ConfigurationFile.verifyAndRepair(dataDirectory);
+      RaftConfigurationFile.verifyAndRepair(dataDirectory);
       assertThat(Arrays.copyOf(Files.readAllBytes(dataDirectory.resolve("ssyncd.conf")), used))
           .isEqualTo(Arrays.copyOf(right, used));
     }
@@ -233,7 +233,7 @@ class DamagedFilesTest {
     Files.delete(dataDirectory.resolve("configuration"));
     Files.createDirectory(dataDirectory.resolve("configuration.new"));
     assertThatExceptionOfType(LogRefusedException.class)
-        .isThrownBy(() -> ConfigurationFile.verifyAndRepair(dataDirectory))
+        .isThrownBy(() -> RaftConfigurationFile.verifyAndRepair(dataDirectory))
         .withMessageContaining(dataDirectory.resolve("configuration") + " cannot be written");
   }
 

@@ -10,7 +10,7 @@ import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.storage.LogFiles;
-import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -66,7 +66,7 @@ class DiskSpaceTest {
                 config,
                 AtomixLogTest.SMALL.withMinFreeBytes(minFreeBytes),
                 (from, to) -> true,
-                new SegmentDisk(config.directory(), LogFiles.PREFIX)),
+                new SegmentFileSyncer(config.directory(), LogFiles.PREFIX)),
         log -> ((AtomixLog) log).abort());
   }
 

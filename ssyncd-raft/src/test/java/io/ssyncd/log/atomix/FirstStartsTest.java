@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogStatus;
-import io.ssyncd.log.atomix.guard.CommitCheck;
+import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.session.RandomRecords;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Bootstraps clusters of two and three members while messages are lost or delayed. Without {@link
- * CommitCheck}, one cluster in ten never commits an entry although its members can reach each
- * other.
+ * CommitIndexAdvancer}, one cluster in ten never commits an entry although its members can reach
+ * each other.
  */
 @Tag("long")
 class FirstStartsTest {

@@ -122,7 +122,7 @@ class FollowerStallTest {
    * retried the same append request.
    */
   @Test
-  void logStaysReadableAfterResetAtNextIndex() throws Exception {
+  void followerAcceptsAppendsAfterItsWholeLogWasDiscarded() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 10, 10)), 10);
       assertAppendedUpTo(server.append("A", 1, 7, 1, List.of()), 7);

@@ -166,7 +166,7 @@ class MemberMessagesTest {
 
   /** This encoding is stored on disk as well as sent over the network. */
   @Test
-  void lastEntryMatchesGoldenBytes() {
+  void encodingOfLastLogTermAndIndexMatchesGoldenBytes() {
     assertWireFormat(
         new LastEntry(8, 1234),
         "0000000000000008" + "00000000000004d2",

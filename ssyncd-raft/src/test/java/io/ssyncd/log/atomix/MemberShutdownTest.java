@@ -11,11 +11,11 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
-import io.ssyncd.log.atomix.disk.Ledgers;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.net.PartitionFilter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
-import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -56,13 +56,13 @@ class MemberShutdownTest {
             Durability.OS);
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
-    Ledgers ledgers = Ledgers.open(directory);
+    VoteAndAckFiles ledgers = VoteAndAckFiles.open(directory);
     Transport transport =
         new Transport(
             new TransportIdentity(
                 "end",
                 NAME,
-                Map.of(NAME, new TransportIdentity.Endpoint(host, LoopbackNetwork.PORT))),
+                Map.of(NAME, new TransportIdentity.MemberEndpoint(host, LoopbackNetwork.PORT))),
             config.allow(),
             PartitionFilter.ALLOW_ALL);
     transport.start();
@@ -73,7 +73,7 @@ class MemberShutdownTest {
             transport,
             null,
             ledgers,
-            new LogEnd(ledgers.acks().term(), files.verifyAndRecover(ledgers)),
+            new LogEndTracker(ledgers.acks().term(), files.verifyAndRecover(ledgers)),
             new RecordingMachine(),
             new RecordingListener());
     member.start();

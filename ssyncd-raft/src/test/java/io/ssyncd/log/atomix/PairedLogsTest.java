@@ -114,7 +114,7 @@ class PairedLogsTest {
   }
 
   @Test
-  void firstPeerJoinsAutomaticallyAndLaterPeersNeedOperator() throws Exception {
+  void secondMemberJoinsAutomaticallyButThirdMustBeAddedByOperator() throws Exception {
     AtomixLog a = startSingleMember("pair-1", "host", 1, false);
     propose(a, "before");
 

@@ -2,7 +2,7 @@ package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
-import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ public final class PowerLossDisk implements LogSyncer.Disk {
 
   private final Path live;
   private final Path copy;
-  private final SegmentDisk disk;
+  private final SegmentFileSyncer disk;
   private boolean trackingSyncs;
   private boolean hasCompleteCopy;
   private boolean powerLost;
@@ -43,11 +43,11 @@ public final class PowerLossDisk implements LogSyncer.Disk {
   PowerLossDisk(Path live) {
     this.live = live;
     this.copy = live.resolveSibling(live.getFileName() + ".synced");
-    this.disk = new SegmentDisk(live, LogFiles.PREFIX, new CopyOnSync());
+    this.disk = new SegmentFileSyncer(live, LogFiles.PREFIX, new CopyOnSync());
   }
 
   /** Simulates a sync by copying the file to the directory that survives a power loss. */
-  private final class CopyOnSync implements SegmentDisk.FileSync {
+  private final class CopyOnSync implements SegmentFileSyncer.FileSync {
     @Override
     public void syncFile(Path file) throws IOException {
       if (trackingSyncs) {

@@ -9,7 +9,7 @@ import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
-import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -45,13 +45,13 @@ public class PowerLossTest {
   private static final class ShadowDisk implements LogSyncer.Disk {
     private final Path live;
     private final Path shadow;
-    private final SegmentDisk disk;
+    private final SegmentFileSyncer disk;
     private boolean powerLost;
 
     ShadowDisk(Path live, Path shadow) throws IOException {
       this.live = live;
       this.shadow = shadow;
-      this.disk = new SegmentDisk(live, LogFiles.PREFIX);
+      this.disk = new SegmentFileSyncer(live, LogFiles.PREFIX);
       Files.createDirectories(shadow);
     }
 

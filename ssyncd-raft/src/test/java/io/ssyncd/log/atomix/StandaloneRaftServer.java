@@ -31,11 +31,11 @@ import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.LogCounters;
 import io.ssyncd.log.atomix.base.ServerThread;
-import io.ssyncd.log.atomix.disk.Ledgers;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ConfigurationTracker;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
@@ -47,10 +47,10 @@ import io.ssyncd.log.atomix.statemachine.StateMachineService;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AckRecordingDisk;
 import io.ssyncd.log.atomix.storage.GuardedLogWriter;
-import io.ssyncd.log.atomix.storage.LogEnd;
+import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
-import io.ssyncd.log.atomix.storage.SegmentDisk;
+import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
@@ -94,7 +94,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
    */
   public final AtomicLong contactClock = new AtomicLong();
 
-  final Ledgers ledgers;
+  final VoteAndAckFiles ledgers;
   public final ServerContext context;
   public final LogSyncer syncer;
   public final RecordingMachine machine = new RecordingMachine();
@@ -122,7 +122,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   private static LogSyncer.Disk disk(Path directory) {
-    return new SegmentDisk(directory, LogFiles.PREFIX);
+    return new SegmentFileSyncer(directory, LogFiles.PREFIX);
   }
 
   /**
@@ -142,17 +142,17 @@ public final class StandaloneRaftServer implements AutoCloseable {
             election,
             Duration.ofMillis(20),
             Durability.FSYNC);
-    ledgers = Ledgers.open(directory);
+    ledgers = VoteAndAckFiles.open(directory);
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
     LogFiles files = new LogFiles(config);
-    LogEnd end = new LogEnd(ledgers.acks().term(), files.verifyAndRecover(ledgers));
+    LogEndTracker end = new LogEndTracker(ledgers.acks().term(), files.verifyAndRecover(ledgers));
     AckRecordingDisk ledger = new AckRecordingDisk(disk, end, ledgers.acks());
     LogCounters counters = new LogCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);
     LastContactTracker lastContact = new LastContactTracker(contactClock::get);
     GuardedProtocol guards =
-        new GuardedProtocol(protocol(), new LocalServer(), lastContact, syncer);
+        new GuardedProtocol(protocol(), new LocalRaftRequestHandlers(), lastContact, syncer);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -168,7 +168,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
-            new GuardedLogWriter.WriteCollaborators(
+            new GuardedLogWriter.Dependencies(
                 new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
                 end,
                 ledger,
@@ -182,7 +182,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             new ConfigurationTracker(config, context),
             new LostLogGuard(config),
             () -> false,
-            new CommitIndexNotifier(context, guards::sendUntrackedAppend),
+            new CommitIndexNotifier(context, guards::sendAppendBypassingAtomix),
             lastContact));
     taker = new SnapshotTaker(context, type.stateMachineAdapter(), files, Long.MAX_VALUE, halt);
     new ServerThread(context)
@@ -384,7 +384,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   public void tick() throws TimeoutException {
-    new ServerThread(context).runAndWait(taker::tick, Duration.ofSeconds(10));
+    new ServerThread(context)
+        .runAndWait(taker::finalizeOrStartSnapshotIfDue, Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {

@@ -30,8 +30,8 @@ class BackoffTest {
   void readingTheCurrentDelayDoesNotIncreaseIt() {
     backoff.increase();
 
-    assertThat(backoff.current()).hasMillis(200);
-    assertThat(backoff.next()).hasMillis(200);
+    assertThat(backoff.currentDelay()).hasMillis(200);
+    assertThat(backoff.nextDelay()).hasMillis(200);
   }
 
   @Test
@@ -48,6 +48,6 @@ class BackoffTest {
   }
 
   private static List<Long> nextMillis(Backoff backoff, int count) {
-    return Stream.generate(backoff::next).limit(count).map(Duration::toMillis).toList();
+    return Stream.generate(backoff::nextDelay).limit(count).map(Duration::toMillis).toList();
   }
 }

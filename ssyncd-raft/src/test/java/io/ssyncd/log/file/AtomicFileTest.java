@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.log.file.AtomicFile.Sync;
+import io.ssyncd.log.file.AtomicFile.FsyncMode;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -33,7 +33,7 @@ class AtomicFileTest {
 
   @Test
   void replacesTheFileWithAPrivateOneUnderEverySyncPolicy() throws IOException {
-    for (Sync sync : Sync.values()) {
+    for (FsyncMode sync : FsyncMode.values()) {
       AtomicFile.replace(file, temporary, sync.name().getBytes(UTF_8), sync);
       assertThat(file).hasContent(sync.name());
       assertThat(mode()).isEqualTo("rw-------");
@@ -44,7 +44,7 @@ class AtomicFileTest {
   @Test
   void truncatesALeftoverTemporaryFile() throws IOException {
     Files.writeString(temporary, "a longer leftover");
-    AtomicFile.replace(file, temporary, NEW, Sync.NONE);
+    AtomicFile.replace(file, temporary, NEW, FsyncMode.NONE);
     assertThat(file).hasContent("new");
   }
 
@@ -54,7 +54,7 @@ class AtomicFileTest {
         () -> {
           throw new IOException("crash");
         };
-    assertThatThrownBy(() -> AtomicFile.replace(file, temporary, NEW, Sync.NONE, crash))
+    assertThatThrownBy(() -> AtomicFile.replace(file, temporary, NEW, FsyncMode.NONE, crash))
         .hasMessage("crash");
     assertThat(file).hasContent("old");
     assertThat(temporary).hasContent("new");

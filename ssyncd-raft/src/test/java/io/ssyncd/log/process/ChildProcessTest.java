@@ -36,7 +36,7 @@ class ChildProcessTest {
             .editEnvironment(environment -> environment.remove("B"))
             .readInputFromDevNull()
             .mergeErrorsIntoOutput()
-            .outputTo(file)
+            .redirectOutputTo(file)
             .start()) {
       assertThat(child.process().waitFor()).isZero();
     }
@@ -77,7 +77,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void closeDoesNotKillProcessAfterReleaseWasCalled() throws Exception {
+  void closeDoesNotKillProcessAfterLeaveRunningWasCalled() throws Exception {
     ChildProcess child = shell("exec cat").trackDescendants().start();
     child.leaveRunning();
     child.killAfter(Duration.ZERO);

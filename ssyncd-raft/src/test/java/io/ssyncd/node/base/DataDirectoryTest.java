@@ -30,7 +30,7 @@ class DataDirectoryTest {
   }
 
   @Test
-  void openRestrictsPermissionsUnlessAnotherMemberOwnsTheDirectory() throws Exception {
+  void openRestrictsPermissionsOnlyIfDirectoryBelongsToThisMember() throws Exception {
     Path log = Files.createDirectory(directory.resolve("log"));
     DataDirectory.open(directory, "prod", "lb1", false).close();
     for (Path open : new Path[] {directory, log, directory.resolve("identity")}) {

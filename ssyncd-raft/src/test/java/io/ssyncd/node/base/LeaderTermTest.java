@@ -19,7 +19,7 @@ class LeaderTermTest {
   @TempDir Path directory;
 
   @Test
-  void fenceHoldsOnlyWhileTheLeaseIsValidAndTheTermHasNotEnded() {
+  void leaderMayWriteOnlyUntilItsLeaseExpiresOrItsTermEnds() {
     LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime() + Duration.ofSeconds(60).toNanos());
     assertThat(leaderTerm.holds()).isTrue();
     leaderTerm.renewLease(System.nanoTime() - 1);

@@ -57,7 +57,7 @@ class ProposerTest {
   }
 
   @Test
-  void retriesTheSameEntryUntilTheLogResponds() throws Exception {
+  void retriesSameEntryWhenProposalOrResponseIsLost() throws Exception {
     cluster.loseProposals("a", 2);
     cluster.dropResponses("a", 1);
     byte[] entry = startFeedEntry("f1");

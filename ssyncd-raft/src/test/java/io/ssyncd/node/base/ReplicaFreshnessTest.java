@@ -27,7 +27,8 @@ class ReplicaFreshnessTest {
       ReplicaFreshness first = new ReplicaFreshness(data);
       first.recordIfUpToDate(ALONE, 9);
       first.saveIfDue();
-      assertThat(new ReplicaFreshness(data).ageMs()).isGreaterThan(Duration.ofHours(23).toMillis());
+      assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
+          .isGreaterThan(Duration.ofHours(23).toMillis());
       assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isZero();
     }
   }
@@ -36,10 +37,11 @@ class ReplicaFreshnessTest {
   void replicaAgeAndIndexSurviveARestart() throws Exception {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
-      assertThat(first.ageMs()).isGreaterThan(Duration.ofDays(365).toMillis());
+      assertThat(first.millisSinceLastUpToDate()).isGreaterThan(Duration.ofDays(365).toMillis());
       first.recordIfUpToDate(CURRENT, 8);
       first.saveIfDue();
-      assertThat(new ReplicaFreshness(data).ageMs()).isLessThan(Duration.ofHours(1).toMillis());
+      assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
+          .isLessThan(Duration.ofHours(1).toMillis());
       assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isEqualTo(8);
     }
   }

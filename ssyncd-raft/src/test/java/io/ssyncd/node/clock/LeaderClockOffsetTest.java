@@ -149,7 +149,7 @@ class LeaderClockOffsetTest {
    * so no single offset fits both.
    */
   @Test
-  void appliesNoCorrectionAfterTheLeadersClockWasStepped() {
+  void clockOffsetIsZeroAfterLeaderClockJumps() {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));
@@ -192,7 +192,7 @@ class LeaderClockOffsetTest {
    * rewritten, and rewritten again after the load ended.
    */
   @Test
-  void ignoresALessPreciseEstimate() {
+  void keepsPreciseClockOffsetWhenLessPreciseMeasurementArrives() {
     observeEstimate(28, 2);
     for (int i = 0; i < 50; i++) {
       advanceClocks(Duration.ofSeconds(1));
@@ -206,7 +206,7 @@ class LeaderClockOffsetTest {
    * Clocks drift, so a recent imprecise estimate eventually becomes better than an old precise one.
    */
   @Test
-  void acceptsALessPreciseEstimateAfterThePreciseOneExpires() {
+  void usesLessPreciseClockOffsetAfterPreciseMeasurementExpires() {
     observeEstimate(28, 2);
     advanceClocks(LeaderClockOffset.ESTIMATE_RETENTION);
     observeEstimate(5, 26);
@@ -214,7 +214,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void acceptsALessPreciseEstimateThatContradictsThePreciseOne() {
+  void usesLessPreciseClockOffsetIfItContradictsEarlierMeasurement() {
     observeEstimate(28, 2);
     advanceClocks(Duration.ofSeconds(1));
     observeEstimate(100, 26);

@@ -14,11 +14,11 @@ class DiffRequestTest {
   private static final UUID REQUEST = new UUID(1, 2);
   private static final List<DiffRequest> ALL =
       List.of(
-          new DiffRequest.Prepare(REQUEST),
-          new DiffRequest.Summary(REQUEST, 500),
-          new DiffRequest.Buckets(REQUEST, Scope.farm("f1"), 64),
-          new DiffRequest.Records(REQUEST, Scope.table("T"), 64, 7, 30),
-          new DiffRequest.Done(REQUEST));
+          new DiffRequest.PrepareComparison(REQUEST),
+          new DiffRequest.GetScopeDigests(REQUEST, 500),
+          new DiffRequest.GetBucketDigests(REQUEST, Scope.farm("f1"), 64),
+          new DiffRequest.GetBucketRecords(REQUEST, Scope.table("T"), 64, 7, 30),
+          new DiffRequest.EndComparison(REQUEST));
 
   @Test
   void requestsSurviveEncodingAndDecoding() {

@@ -17,10 +17,10 @@ class CpuBudgetTest {
   void blocksUntilCpuUsageFallsToTheAllowedShare() {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
-    assertThat(budget.isAvailable(now)).isTrue();
+    assertThat(budget.mayStartNextTask(now)).isTrue();
     budget.recordUsage(100 * MS, now);
-    assertThat(budget.isAvailable(now + 899 * MS)).isFalse();
-    assertThat(budget.isAvailable(now + 900 * MS)).isTrue();
+    assertThat(budget.mayStartNextTask(now + 899 * MS)).isFalse();
+    assertThat(budget.mayStartNextTask(now + 900 * MS)).isTrue();
   }
 
   @Test
@@ -29,8 +29,8 @@ class CpuBudgetTest {
     long now = System.nanoTime();
     budget.recordUsage(SECOND, now);
     budget.recordUsage(SECOND, now);
-    assertThat(budget.isAvailable(now + 1999 * MS)).isFalse();
-    assertThat(budget.isAvailable(now + 2000 * MS)).isTrue();
+    assertThat(budget.mayStartNextTask(now + 1999 * MS)).isFalse();
+    assertThat(budget.mayStartNextTask(now + 2000 * MS)).isTrue();
   }
 
   @Test
@@ -38,7 +38,7 @@ class CpuBudgetTest {
     CpuBudget budget = new CpuBudget(100);
     long now = System.nanoTime();
     budget.recordUsage(SECOND, now);
-    assertThat(budget.isAvailable(now)).isTrue();
+    assertThat(budget.mayStartNextTask(now)).isTrue();
   }
 
   @Test
@@ -55,14 +55,14 @@ class CpuBudgetTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 10, 75})
-  void keepsTheCpuShareForRandomTaskCosts(int percent) {
+  void cpuUsageStaysAtConfiguredPercentageForTasksOfRandomCost(int percent) {
     Random random = new Random(percent);
     CpuBudget budget = new CpuBudget(percent);
     long begin = System.nanoTime();
     long now = begin;
     long spent = 0;
     while (now - begin < 10_000 * SECOND) {
-      if (budget.isAvailable(now)) {
+      if (budget.mayStartNextTask(now)) {
         long cost = 1 + random.nextLong(300 * MS);
         now += cost;
         spent += cost;

@@ -57,7 +57,7 @@ class FollowerTrafficDetectorTest {
     pound.gate = new CountDownLatch(1);
     WriteOrder order =
         new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
-    CancellableTask<?> write = feed.writer().write(order, FeedWriter.Purpose.OPERATOR);
+    CancellableTask<?> write = feed.writer().write(order, FeedWriter.WriteTrigger.OPERATOR);
     for (int i = 0; i < 20; i++) {
       simulateWindow(true);
       assertThat(traffic.warning()).isNull();

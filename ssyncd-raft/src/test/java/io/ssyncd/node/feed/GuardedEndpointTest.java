@@ -18,22 +18,22 @@ class GuardedEndpointTest {
 
   @Test
   void passesCallsToAnOpenEndpoint() throws IOException {
-    open.invoke(invoked::add);
+    open.runIfOpen(invoked::add);
 
     assertThat(invoked).containsExactly(endpoint);
     assertThat(open.requireOpen()).isSameAs(endpoint);
-    assertThat(open.query(target -> "result", "fallback")).isEqualTo("result");
-    assertThat(open.test(target -> true)).isTrue();
+    assertThat(open.queryOrFallback(target -> "result", "fallback")).isEqualTo("result");
+    assertThat(open.testIfOpen(target -> true)).isTrue();
   }
 
   @Test
   void returnsTheFallbackIfTheEndpointIsMissing() {
     GuardedEndpoint missing = new GuardedEndpoint(Feed.RECENT, null);
-    missing.invoke(invoked::add);
+    missing.runIfOpen(invoked::add);
 
     assertThat(invoked).isEmpty();
-    assertThat(missing.query(target -> "result", "fallback")).isEqualTo("fallback");
-    assertThat(missing.test(target -> true)).isFalse();
+    assertThat(missing.queryOrFallback(target -> "result", "fallback")).isEqualTo("fallback");
+    assertThat(missing.testIfOpen(target -> true)).isFalse();
     assertThatIOException()
         .isThrownBy(missing::requireOpen)
         .withMessageContaining("cannot be started");
@@ -42,7 +42,7 @@ class GuardedEndpointTest {
   @Test
   void returnsTheFallbackIfAPlugInFailsToLink() {
     String result =
-        open.query(
+        open.queryOrFallback(
             target -> {
               throw new NoSuchMethodError("built against another release");
             },

@@ -84,7 +84,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void partialWriteWarningClearsOnceAllOldRecordsAreDeletedOrUpdated() {
+  void partialWriteWarningClearsWhenAllEarlierSessionsAreDeletedOrUpdated() {
     applyBatch(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // The client of the rejected session returns and is assigned an enabled backend.
@@ -123,7 +123,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void resettingFailedSinkClearsWarningButSinkStillNeedsWrite() {
+  void resetAfterFailedWriteClearsWarningButStillRequiresNewWrite() {
     feed.health().onWriteFailed(this, "no such file");
     assertThat(warnings()).containsExactly("sink-failed");
     feed.health().resetIfInState(SinkState.FAILED);
@@ -132,11 +132,11 @@ class LocalFeedTest {
   }
 
   private CancellableTask<List<ScopeReport>> write(
-      LocalFeed to, WriteOrder.Fence fence, FeedWriter.Purpose purpose) {
+      LocalFeed to, WriteOrder.Fence fence, FeedWriter.WriteTrigger purpose) {
     return to.writer().write(new WriteOrder(table, Set.of(), false, false, fence), purpose);
   }
 
-  private CancellableTask<List<ScopeReport>> write(FeedWriter.Purpose purpose) {
+  private CancellableTask<List<ScopeReport>> write(FeedWriter.WriteTrigger purpose) {
     return write(feed, WriteOrder.Fence.NONE, purpose);
   }
 
@@ -145,12 +145,12 @@ class LocalFeedTest {
   }
 
   @Test
-  void operatorWriteDoesNotChangeSinkStateDuringPromotionWrite() throws Exception {
+  void manualWriteDuringPromotionDoesNotChangeReportedWriteState() throws Exception {
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);
     pound.gate = first;
-    CancellableTask<?> operators = write(FeedWriter.Purpose.OPERATOR);
-    CancellableTask<?> promotions = write(FeedWriter.Purpose.PROMOTION);
+    CancellableTask<?> operators = write(FeedWriter.WriteTrigger.OPERATOR);
+    CancellableTask<?> promotions = write(FeedWriter.WriteTrigger.PROMOTION);
     assertThat(state()).isEqualTo("WRITING");
     pound.midWriteGate = second;
     pound.gate = null;
@@ -167,7 +167,7 @@ class LocalFeedTest {
   /** Regression test: a follower's write that timed out was retried forever without a warning. */
   @ParameterizedTest
   @EnumSource
-  void timedOutWriteFailsRegardlessOfWritePurpose(FeedWriter.Purpose purpose) {
+  void timedOutWriteFailsRegardlessOfWritePurpose(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
             F1, pound, null, new NodeLoop("timer"), Duration.ofMillis(20), new FeedCounters());
@@ -179,12 +179,13 @@ class LocalFeedTest {
     assertThat(shortTimeoutFeed.status().sink().lastError()).contains("timed out");
     assertThat(shortTimeoutFeed.warnings())
         .extracting(Warning::code)
-        .isEqualTo(purpose == FeedWriter.Purpose.OPERATOR ? List.of() : List.of("sink-failed"));
+        .isEqualTo(
+            purpose == FeedWriter.WriteTrigger.OPERATOR ? List.of() : List.of("sink-failed"));
   }
 
   @Test
-  void fencedWriteRaisesNoSinkFailedWarning() {
-    for (FeedWriter.Purpose purpose : FeedWriter.Purpose.values()) {
+  void writeAbortedByRoleChangeRaisesNoWriteFailureWarning() {
+    for (FeedWriter.WriteTrigger purpose : FeedWriter.WriteTrigger.values()) {
       assertThat(write(feed, () -> false, purpose).result())
           .failsWithin(AWAIT_TIMEOUT)
           .withThrowableOfType(ExecutionException.class)
@@ -199,11 +200,11 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void writeAfterAFencedPromotionWriteUpdatesTheSinkState() {
-    assertThat(write(feed, () -> false, FeedWriter.Purpose.PROMOTION).result())
+  void manualWriteUpdatesReportedStateAfterPromotionWriteWasAborted() {
+    assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");
-    assertThat(write(FeedWriter.Purpose.OPERATOR).result()).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(write(FeedWriter.WriteTrigger.OPERATOR).result()).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("VERIFIED");
   }
 

@@ -32,7 +32,7 @@ class SinkBacklogTest {
 
   @Test
   void backlogDuringAWriteCountsRemainingAndNewRecords() {
-    SinkBacklog.Write unused = backlog.onWriteStarted(0);
+    SinkBacklog.CountersAtWriteStart unused = backlog.onWriteStarted(0);
     backlog.addChanges(5);
 
     assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
@@ -40,7 +40,7 @@ class SinkBacklogTest {
 
   @Test
   void sinkThatLosesItsContentsDuringAWriteNeedsAnotherWrite() {
-    SinkBacklog.Write write = backlog.onWriteStarted(0);
+    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
     backlog.onContentsLost();
     backlog.onWriteSucceeded(write, 0, 0);
     backlog.onWriteEnded();
@@ -74,7 +74,7 @@ class SinkBacklogTest {
   }
 
   @Test
-  void theEstimateFollowsTheMeasuredCost() {
+  void estimatedWriteTimeAdaptsToMeasuredWriteDurations() {
     for (int i = 0; i < 20; i++) {
       write(1_000, SECOND);
     }
@@ -108,7 +108,7 @@ class SinkBacklogTest {
 
   @Test
   void writeTimeEstimateExcludesReadBackVerification() {
-    SinkBacklog.Write write = backlog.onWriteStarted(0);
+    SinkBacklog.CountersAtWriteStart write = backlog.onWriteStarted(0);
     Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
 

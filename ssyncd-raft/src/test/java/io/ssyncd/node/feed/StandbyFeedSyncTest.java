@@ -45,22 +45,22 @@ class StandbyFeedSyncTest {
   }
 
   @Test
-  void sinkLagsBeforeItsFirstWriteAndAfterItIsEmptied() throws Exception {
+  void standbyReportsLagBeforeFirstWriteAndAfterProxyLosesItsSessions() throws Exception {
     long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
-    assertThat(feed.lagEntries()).isEqualTo(1);
+    assertThat(feed.countUnwrittenLogEntries()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
     write();
-    assertThat(feed.lagEntries()).isZero();
+    assertThat(feed.countUnwrittenLogEntries()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
     feed.onEmptied(Set.of(), later);
-    assertThat(feed.lagEntries()).isZero();
+    assertThat(feed.countUnwrittenLogEntries()).isZero();
     feed.onEmptied(Set.of(Scope.farm("f1")), later);
     feed.onEmptied(Set.of(Scope.farm("f1")), later);
-    assertThat(feed.lagEntries()).isEqualTo(1);
+    assertThat(feed.countUnwrittenLogEntries()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();
     write();
-    assertThat(feed.lagEntries()).isZero();
+    assertThat(feed.countUnwrittenLogEntries()).isZero();
   }
 }

@@ -45,12 +45,12 @@ class HistoryScanTest {
   }
 
   private RecordHistory singleHistory() {
-    assertThat(scan.finish()).hasSize(1);
-    return scan.finish().get(0);
+    assertThat(scan.buildHistories()).hasSize(1);
+    return scan.buildHistories().get(0);
   }
 
   @Test
-  void theOriginIsTheChangeThatChoseTheBackendNotTheLastRefresh() {
+  void sessionOriginIsLogEntryThatAssignedBackendRatherThanLastRefresh() {
     openEpoch(1);
     processBatch(2, 1, put(1, 10), new Mutation.Put(session(OTHER, 3, 1)));
     processBatch(3, 1, put(2, 20));
@@ -63,8 +63,8 @@ class HistoryScanTest {
   }
 
   @Test
-  void originIsUncertainIfTheLogWasCompacted() {
-    scan.restartAt(100);
+  void sessionOriginIsMarkedUncertainIfOlderLogEntriesWereCompacted() {
+    scan.restartScanAtIndex(100);
     sequence = 41;
     processBatch(120, 7, put(1, 10));
     assertThat(singleHistory().origin()).isNotNull();
@@ -76,7 +76,7 @@ class HistoryScanTest {
 
   @Test
   void recordFoundOnlyInTheSnapshotHasNoHistory() {
-    scan.restartAt(100);
+    scan.restartScanAtIndex(100);
 
     assertThat(singleHistory().origin()).isNull();
     assertThat(singleHistory().changes()).isEmpty();
@@ -98,8 +98,8 @@ class HistoryScanTest {
   }
 
   @Test
-  void discardsStaleBatchAtStartOfLogOnceBatchOfNewerEpochAppears() {
-    scan.restartAt(100);
+  void historyOmitsFirstBatchInCompactedLogIfNextBatchHasNewerEpoch() {
+    scan.restartScanAtIndex(100);
     sequence = 5;
     processBatch(101, 50, put(1, 10));
     sequence = 2;
@@ -159,7 +159,7 @@ class HistoryScanTest {
         2,
         new Entry.Batch("lb1", 1, 1, List.of(put(1, 1), new Mutation.Put(session(OTHER, 1, 1)))));
 
-    assertThat(every.finish()).hasSize(1);
+    assertThat(every.buildHistories()).hasSize(1);
     assertThat(every.isTruncated()).isTrue();
   }
 
@@ -197,12 +197,12 @@ class HistoryScanTest {
     HistoryScan aliased =
         new HistoryScan(
             key -> ((HttpKey) key).key().equals(KEY.key()), LABELS, List.of(held), 10, 9);
-    aliased.restartAt(begin);
+    aliased.restartScanAtIndex(begin);
     return aliased;
   }
 
   @Test
-  void changingSessionKeyFromPositionToLabelKeepsOriginatingLogEntry() {
+  void sessionKeepsItsOriginWhenItsKeyIsMigratedToStableIds() {
     scan = aliasedScan(1, LABELLED);
     openEpoch(1);
     processBatch(2, 1, put(1, 10));
@@ -220,7 +220,7 @@ class HistoryScanTest {
   }
 
   @Test
-  void omitsDeletionOfSessionsOldPositionalKeyIfCreationWasCompacted() {
+  void historyOmitsDeletionOfPreMigrationKeyWhenLogWasCompacted() {
     scan = aliasedScan(100, LABELLED);
     sequence = 41;
     processBatch(120, 7, labelled(1, 10));
@@ -237,7 +237,7 @@ class HistoryScanTest {
     openEpoch(1);
     processBatch(2, 1, put(1, 10), labelled(1, 10));
 
-    assertThat(scan.finish()).map(RecordHistory::key).containsExactly(KEY, LABELLED);
-    assertThat(scan.finish()).allMatch(each -> each.changes().size() == 2);
+    assertThat(scan.buildHistories()).map(RecordHistory::key).containsExactly(KEY, LABELLED);
+    assertThat(scan.buildHistories()).allMatch(each -> each.changes().size() == 2);
   }
 }

@@ -44,8 +44,8 @@ class FeedIntakeTest {
     assertThat(intake.offer(put("new", 1))).isFalse();
     assertThat(intake.offer(put("other", 1))).isFalse();
     assertThat(intake.offer(put("k3", 2))).isTrue();
-    assertThat(counters.overflows()).isEqualTo(1);
-    assertThat(counters.depth()).isEqualTo(8);
+    assertThat(counters.queueOverflowCount()).isEqualTo(1);
+    assertThat(counters.queueDepth()).isEqualTo(8);
     assertThat(intake.getAndClearResyncDue()).isFalse();
     assertThat(drainOneBatch(intake)).isTrue();
     assertThat(intake.getAndClearResyncDue()).isTrue();
@@ -63,7 +63,7 @@ class FeedIntakeTest {
     }
     assertThat((long) taken * RecentEntry.MAX_STAMPS * 8).isLessThan(FeedIntake.MAX_BYTES);
     assertThat(taken).isGreaterThan(2_000);
-    assertThat(counters.overflows()).isEqualTo(1);
+    assertThat(counters.queueOverflowCount()).isEqualTo(1);
   }
 
   @Test
@@ -95,7 +95,7 @@ class FeedIntakeTest {
     }
     assertThat((long) grown * RecentEntry.MAX_STAMPS * 8).isLessThan(FeedIntake.MAX_BYTES);
     assertThat(grown).isGreaterThan(2_000);
-    assertThat(counters.overflows()).isEqualTo(1);
+    assertThat(counters.queueOverflowCount()).isEqualTo(1);
     assertThat(intake.offer(new Mutation.Delete(key(9_999)))).isTrue();
   }
 
@@ -113,7 +113,7 @@ class FeedIntakeTest {
     intake.offer(put("k", 1));
     intake.close();
     assertThat(intake.offer(put("late", 1))).isTrue();
-    assertThat(counters.lateChanges()).isEqualTo(1);
+    assertThat(counters.changesAfterTermEndCount()).isEqualTo(1);
     assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();
   }

@@ -19,16 +19,16 @@ class VipHoldDownTest {
 
   private boolean updateAndCheckStable(boolean here, long ms) {
     holdDown.recordVipLocation(here, false, nanosAt(ms));
-    return holdDown.isStableHere(nanosAt(ms));
+    return holdDown.hasVipStayedLongEnough(nanosAt(ms));
   }
 
   @Test
-  void leadershipFollowsANewVipAfterTheSettleTime() {
+  void newlyAcquiredVipCountsAsStableAfterShortDelay() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(true, 99)).isFalse();
     assertThat(updateAndCheckStable(true, 100)).isTrue();
     assertThat(updateAndCheckStable(true, 60_000)).isTrue();
-    assertThat(holdDown.moveCount()).isEqualTo(1);
+    assertThat(holdDown.vipMoveCount()).isEqualTo(1);
     assertThat(holdDown.isFlapping()).isFalse();
   }
 
@@ -43,7 +43,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void returningVipMustStayForTheHoldDown() {
+  void vipThatReturnsQuicklyCountsAsStableOnlyAfterHoldDownPeriod() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(true, 100)).isTrue();
     assertThat(updateAndCheckStable(false, 1_000)).isFalse();
@@ -53,7 +53,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void vipAbsentForTheHoldDownNeedsOnlyTheSettleTime() {
+  void vipThatReturnsAfterLongAbsenceCountsAsStableAfterShortDelay() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(false, 1_000)).isFalse();
     assertThat(updateAndCheckStable(true, 6_000)).isFalse();
@@ -71,19 +71,19 @@ class VipHoldDownTest {
     }
     assertThat(leadershipMoves).isEqualTo(1);
     assertThat(holdDown.isFlapping()).isTrue();
-    assertThat(holdDown.moveCount()).isEqualTo(86);
+    assertThat(holdDown.vipMoveCount()).isEqualTo(86);
     updateAndCheckStable(true, 130_000);
     assertThat(holdDown.isFlapping()).isFalse();
   }
 
   @Test
-  void movesThatFollowLeadershipAreNotFlaps() {
+  void vipMovesCausedByLeaderChangesDoNotCountAsFlapping() {
     VipHoldDown planned = new VipHoldDown(Duration.ofMillis(100), Duration.ofSeconds(5));
     for (int move = 0; move < 2 * VipHoldDown.FLAP_THRESHOLD; move++) {
       planned.recordVipLocation(move % 2 == 0, true, move * 1_000_000_000L);
     }
 
     assertThat(planned.isFlapping()).isFalse();
-    assertThat(planned.moveCount()).isEqualTo(2 * VipHoldDown.FLAP_THRESHOLD);
+    assertThat(planned.vipMoveCount()).isEqualTo(2 * VipHoldDown.FLAP_THRESHOLD);
   }
 }

@@ -111,11 +111,11 @@ class ClusterMemberViewTest {
   }
 
   @Test
-  void memberIsNeverRankedBetterThanItself() {
+  void memberDoesNotRankItselfAsBetterSuccessorUsingItsOwnOlderStatus() {
     ClusterMemberView members =
         new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
-    await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersNeverContacted().isEmpty());
+    await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersWithoutStatusMessage().isEmpty());
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
     assertThat(successors.isBetterPreparedThanSelf("b", now)).isTrue();
     assertThat(successors.isBetterPreparedThanSelf("a", now)).isFalse();

@@ -33,7 +33,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void onlyDigestsOfOneIndexAreCompared() {
+  void comparesOnlyDigestsTakenAtSameLogIndex() {
     DigestReport report =
         DigestComparison.of(
             List.of(memberDigest("a", 9, B), memberDigest("b", 7, A), memberDigest("c", 7, A)), 0);
@@ -71,7 +71,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void missingScopeCountsAsEmptyOnlyInACompleteList() {
+  void farmMissingFromMembersReportCountsAsEmptyUnlessReportIsTruncated() {
     TreeMap<Scope, Marked> one = new TreeMap<>();
     one.put(Scope.farm("f1"), new Marked(3, B));
     DigestReport report =
@@ -93,7 +93,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void reportsNoDigestBeforeTheFirstMark() {
+  void reportsNoDigestBeforeFirstStateComparison() {
     DigestReport report =
         DigestComparison.of(List.of(new ReportedDigest("a", true, true, null)), 0);
     assertThat(report.index()).isZero();

@@ -49,7 +49,7 @@ class MemberDetailsTest {
             reachable,
             clock,
             MemberStatusCodec.encode(statusMessage));
-    return ClusterMemberView.MemberInfo.of(member).details(CONTACT, NOW);
+    return ClusterMemberView.MemberInfo.of(member).toMemberDetails(CONTACT, NOW);
   }
 
   @Test
@@ -64,7 +64,7 @@ class MemberDetailsTest {
   }
 
   @Test
-  void keepsOnlyTheVersionOfAnUnreachableMember() {
+  void unreachableMemberShowsLastKnownVersionButNoUptime() {
     assertThat(details(false, NOW))
         .isEqualTo(new MemberDetails("b", false, CONTACT, "1.1.0", null));
   }
@@ -73,7 +73,7 @@ class MemberDetailsTest {
   void knowsNothingAboutAMemberThatNeverResponded() {
     LogMember member = new LogMember("b", "b:1", false, true, Role.FOLLOWER, false, null, null);
 
-    assertThat(ClusterMemberView.MemberInfo.of(member).details(null, NOW))
+    assertThat(ClusterMemberView.MemberInfo.of(member).toMemberDetails(null, NOW))
         .isEqualTo(new MemberDetails("b", false, null, null, null));
   }
 }

@@ -36,7 +36,7 @@ class MemberDifferencesTest {
   @Test
   void doesNotWarnIfMembersMatchTheConfiguration() {
     assertThat(
-            MemberDifferences.warning(
+            MemberDifferences.membershipMismatchWarning(
                 CONFIG,
                 List.of(
                     member("lb1", "10.0.0.1:7777", false),
@@ -48,7 +48,7 @@ class MemberDifferencesTest {
   @Test
   void warningListsEveryDifferenceBetweenConfiguredAndActualMembers() {
     Warning warning =
-        MemberDifferences.warning(
+        MemberDifferences.membershipMismatchWarning(
                 CONFIG,
                 List.of(
                     member("lb1", "10.0.0.9:7777", false),

@@ -21,9 +21,9 @@ class MemberStatusCodecTest {
     for (int i = 0; i < farms; i++) {
       configurations.put("farm-ä-" + i, "0123456789abcdef".repeat(4));
     }
-    TreeMap<String, FarmHealth.Problem> problems = new TreeMap<>();
+    TreeMap<String, FarmHealth.FarmProblemType> problems = new TreeMap<>();
     for (int i = 0; i < Math.min(farms, 40); i++) {
-      problems.put("farm-ä-" + i, FarmHealth.Problem.values()[i % 3]);
+      problems.put("farm-ä-" + i, FarmHealth.FarmProblemType.values()[i % 3]);
     }
     return new MemberStatusMessage(
         1L << 40,
@@ -104,12 +104,12 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void missingHealthMeansHealthyAndAnUnknownProblemMeansUnavailable() {
+  void decodesAbsentHealthFieldAsHealthyAndUnknownProblemAsUnavailable() {
     byte[] bytes = MemberStatusCodec.encode(statusMessage(0));
     assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(FarmHealth.GOOD);
     byte[] reasonOfANewerOne = {1, 6, 0, 3, 99, 'f', '1'};
     assertThat(MemberStatusCodec.decode(reasonOfANewerOne).health().problems())
-        .containsExactly(Map.entry("f1", FarmHealth.Problem.AWAY));
+        .containsExactly(Map.entry("f1", FarmHealth.FarmProblemType.AWAY));
   }
 
   /**
@@ -138,7 +138,8 @@ class MemberStatusCodecTest {
     assertThat(read.supportedFormats()).isEmpty();
     assertThat(read.appliedIndex()).isEqualTo(77);
     assertThat(read.state()).isEqualTo(NodeState.INGESTING);
-    assertThat(read.health().problems()).containsExactly(Map.entry("f2", FarmHealth.Problem.DEAF));
+    assertThat(read.health().problems())
+        .containsExactly(Map.entry("f2", FarmHealth.FarmProblemType.DEAF));
     assertThat(read.stateDigest().scopes()).containsOnlyKeys(Scope.farm("f1"));
   }
 

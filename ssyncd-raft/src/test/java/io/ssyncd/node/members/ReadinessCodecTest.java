@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.members.FarmHealth.Problem;
+import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
@@ -57,11 +57,11 @@ class ReadinessCodecTest {
     assertThat(FarmHealth.of(MIXED).problems())
         .isEqualTo(
             Map.of(
-                "deaf", Problem.DEAF,
-                "refusing", Problem.UNPREPARED,
-                "absent", Problem.AWAY,
-                "/nft", Problem.AWAY,
-                "/dataset www", Problem.AWAY));
+                "deaf", FarmProblemType.DEAF,
+                "refusing", FarmProblemType.UNPREPARED,
+                "absent", FarmProblemType.AWAY,
+                "/nft", FarmProblemType.AWAY,
+                "/dataset www", FarmProblemType.AWAY));
   }
 
   @Test

@@ -164,7 +164,9 @@ public final class WireSamples {
         true,
         AT_MS,
         new FarmHealth(
-            new TreeMap<>(Map.of("f1", FarmHealth.Problem.AWAY, "f2", FarmHealth.Problem.DEAF))),
+            new TreeMap<>(
+                Map.of(
+                    "f1", FarmHealth.FarmProblemType.AWAY, "f2", FarmHealth.FarmProblemType.DEAF))),
         new TreeMap<>(firstRelease ? Map.of() : Map.of("f1", "ab")),
         13,
         new MemberStatusMessage.StateDigest(

@@ -27,7 +27,7 @@ class MergeCodecTest {
   }
 
   @Test
-  void aRequestCannotDeleteOrClear() {
+  void rejectsForwardingRequestThatDeletesOrClearsSessions() {
     for (Mutation mutation :
         List.of(
             new Mutation.Delete(session("k", 5).key()),

@@ -69,13 +69,13 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void onlyMissingSessionEventsCauseHandoverIfVipDoesNotFollowLeader() {
+  void leaderHandsOverOnlyForMissingSessionEventsIfVipIsIndependentOfLeader() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
-  void problemCausedByLeadingTriggersABoundedNumberOfHandovers() {
+  void handoversStopIfEveryMemberBecomesUnhealthyOnceItIsLeader() {
     MemberReadiness leading = member(READY, DEAD);
     Simulation cluster =
         new Simulation(List.of(GOOD, GOOD, GOOD), List.of(leading, leading, leading));

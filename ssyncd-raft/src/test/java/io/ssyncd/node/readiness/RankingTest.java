@@ -51,7 +51,7 @@ class RankingTest {
   }
 
   @Test
-  void problemsInDifferentSubjectsAreIncomparable() {
+  void neitherMemberRanksHigherIfTheyHaveOutagesInDifferentComponents() {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noMaps = member(Readiness.READY, DEAD);
 
@@ -61,7 +61,7 @@ class RankingTest {
   }
 
   @Test
-  void aMemberWithADeadFarmIsBetterThanOneThatCannotHaveTheVip() {
+  void memberWithOneFailedFarmRanksAboveMemberThatCannotHoldVip() {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
 
@@ -71,7 +71,7 @@ class RankingTest {
   }
 
   @Test
-  void proxyWithoutSessionEventsRanksEqualToOneThatRejectsSessions() {
+  void missingSessionEventsAndRejectedSessionsRankAsEquallySevere() {
     MemberReadiness deaf = member(DEAF, Readiness.READY);
     MemberReadiness refusing = member(REFUSING, Readiness.READY);
 
@@ -80,7 +80,7 @@ class RankingTest {
   }
 
   @Test
-  void configuredLimitationsAndClusterWideFaultsDoNotMakeMemberStrictlyWorse() {
+  void intentionalOrClusterWideProblemsDoNotDisqualifyHandoverTarget() {
     MemberReadiness planned = member(DEAD.asDeliberate(), FILLING.asDeliberate());
 
     assertThat(Ranking.isBetter(GOOD, planned)).isFalse();

@@ -52,7 +52,7 @@ class TrackPolicyTest {
 
   private static int value(
       TrackPolicy policy, PromotionState.View view, LogStatus status, long nowNanos) {
-    return policy.baseValue(view, status, false, false, nowNanos).value();
+    return policy.trackValueForRoleAndQuorum(view, status, false, false, nowNanos).value();
   }
 
   private static final PromotionState.View FOLLOWER = view(NodeState.FOLLOWER, false, 0, false);
@@ -93,7 +93,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void memberWithoutQuorumMayTakeVipAfterDeadlineOrRestoringLocalReplica() {
+  void memberWithoutQuorumMayTakeVipAfterTimeoutOrAfterRestoringSessions() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
@@ -103,13 +103,16 @@ class TrackPolicyTest {
   }
 
   @Test
-  void leaderWaitsUntilTheDeadlineForAMemberThatServedWithoutAQuorum() {
+  void newLeaderDelaysTakingVipFromMemberThatServedClientsWithoutQuorum() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
     PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
-    assertThat(policy.baseValue(verified, leading, false, true, SECOND).value()).isEqualTo(-254);
-    assertThat(policy.baseValue(verified, leading, false, false, SECOND).value()).isEqualTo(100);
-    assertThat(policy.baseValue(verified, leading, false, true, 10 * SECOND).value())
+    assertThat(policy.trackValueForRoleAndQuorum(verified, leading, false, true, SECOND).value())
+        .isEqualTo(-254);
+    assertThat(policy.trackValueForRoleAndQuorum(verified, leading, false, false, SECOND).value())
+        .isEqualTo(100);
+    assertThat(
+            policy.trackValueForRoleAndQuorum(verified, leading, false, true, 10 * SECOND).value())
         .isEqualTo(100);
   }
 
@@ -147,7 +150,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void aLeaderThatIsNotReadyLeavesTheVipToABetterMemberUntilTheDeadline() {
+  void unreadyLeaderLeavesVipToHealthierMemberUntilPromotionTimesOut() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEST, false, SECOND)).isEqualTo(50);
     assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, SECOND))
@@ -180,7 +183,7 @@ class TrackPolicyTest {
   }
 
   @Test
-  void deliberateUnreadinessDoesNotChangeTheTrackValue() {
+  void intentionallyDisabledReplicationDoesNotLowerVrrpPriority() {
     MemberReadiness own =
         MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberate()));
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
@@ -195,7 +198,9 @@ class TrackPolicyTest {
   void memberThatServedWithoutAQuorumKeepsTheVipUntilItLeads() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus following = log(Role.FOLLOWER, "b", true);
-    assertThat(policy.baseValue(FOLLOWER, following, true, false, SECOND).value()).isEqualTo(50);
-    assertThat(policy.baseValue(FOLLOWER, following, false, false, SECOND).value()).isEqualTo(-254);
+    assertThat(policy.trackValueForRoleAndQuorum(FOLLOWER, following, true, false, SECOND).value())
+        .isEqualTo(50);
+    assertThat(policy.trackValueForRoleAndQuorum(FOLLOWER, following, false, false, SECOND).value())
+        .isEqualTo(-254);
   }
 }

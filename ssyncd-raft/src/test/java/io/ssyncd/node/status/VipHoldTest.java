@@ -12,7 +12,7 @@ class VipHoldTest {
 
   @BeforeEach
   void markAsServing() {
-    hold.onEntitledToVip();
+    hold.allowKeepingVipAfterStepDown();
   }
 
   private boolean keepsVip(VipLocation vip, boolean successorPromoted, long ms) {
@@ -20,7 +20,7 @@ class VipHoldTest {
   }
 
   @Test
-  void holdDoesNotResumeAfterTheVipHasLeft() {
+  void formerLeaderDoesNotKeepVipAgainAfterVipHasMovedAway() {
     assertThat(keepsVip(VipLocation.HERE, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.ELSEWHERE, false, 1)).isFalse();
     assertThat(keepsVip(VipLocation.HERE, false, 2)).isFalse();

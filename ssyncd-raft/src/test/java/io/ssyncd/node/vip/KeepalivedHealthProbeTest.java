@@ -12,7 +12,7 @@ class KeepalivedHealthProbeTest {
 
   private final KeepalivedHealthProbe obstacles =
       new KeepalivedHealthProbe(
-          new VipWatch.Host() {
+          new VipWatch.HostNetworkState() {
             @Override
             public boolean hasAddress(InetAddress address) {
               return false;

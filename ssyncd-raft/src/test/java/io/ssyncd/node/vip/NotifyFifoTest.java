@@ -24,7 +24,7 @@ public class NotifyFifoTest {
 
   @TempDir Path directory;
   private Path file;
-  private final List<VrrpLine> received = new CopyOnWriteArrayList<>();
+  private final List<VrrpNotification> received = new CopyOnWriteArrayList<>();
   private NotifyFifo fifo;
 
   @BeforeEach

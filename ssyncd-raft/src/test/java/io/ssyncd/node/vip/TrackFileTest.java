@@ -60,7 +60,7 @@ class TrackFileTest {
   }
 
   @Test
-  void strictGateBlocksTheVipUntilThePromotionIsVerified() throws Exception {
+  void strictModeKeepsKeepalivedInFaultUntilLeaderHasRestoredSessions() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();
@@ -185,7 +185,7 @@ class TrackFileTest {
   }
 
   @Test
-  void followsOwnSymlinkForTheStoppedFile() throws Exception {
+  void writesExitValueThroughSymlinkOwnedBySameUser() throws Exception {
     Path kept = directory.resolve("kept");
     Path link = Files.createSymbolicLink(directory.resolve("ready.stopped"), kept);
     new TrackFile(directory.resolve("ready"), () -> -254).write(100);

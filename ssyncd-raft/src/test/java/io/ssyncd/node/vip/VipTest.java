@@ -138,11 +138,11 @@ class VipTest {
               return true;
             },
             null);
-    assertThat(watch.mayBeHere()).isFalse();
+    assertThat(watch.mayHoldVip()).isFalse();
     assertThat(watch.poll()).isTrue();
     broken.set(true);
     assertThat(watch.poll()).isFalse();
-    assertThat(watch.mayBeHere()).isTrue();
+    assertThat(watch.mayHoldVip()).isTrue();
     assertThat(watch.warning()).isNotNull();
     broken.set(false);
     assertThat(watch.poll()).isFalse();
@@ -151,7 +151,9 @@ class VipTest {
 
   @Test
   void findsTheLoopbackAddressOnTheHost() throws Exception {
-    assertThat(VipWatch.Host.KERNEL.hasAddress(InetAddress.getByName("127.0.0.1"))).isTrue();
-    assertThat(VipWatch.Host.KERNEL.hasAddress(InetAddress.getByName("192.0.2.77"))).isFalse();
+    assertThat(VipWatch.HostNetworkState.KERNEL.hasAddress(InetAddress.getByName("127.0.0.1")))
+        .isTrue();
+    assertThat(VipWatch.HostNetworkState.KERNEL.hasAddress(InetAddress.getByName("192.0.2.77")))
+        .isFalse();
   }
 }

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class VrrpLineDecoderTest {
-  private final List<VrrpLine> decoded = new ArrayList<>();
+  private final List<VrrpNotification> decoded = new ArrayList<>();
   private final VrrpLineDecoder lines = new VrrpLineDecoder(decoded::add);
 
   private void feed(String text) {
@@ -25,9 +25,9 @@ class VrrpLineDecoderTest {
     feed("INSTANCE \"VI_1\" MASTER 198\nGROUP \"G\" BACKUP 0\nINSTANCE \"a b\" FAULT\n");
     assertThat(decoded)
         .containsExactly(
-            new VrrpLine(false, "VI_1", VrrpState.MASTER, 198),
-            new VrrpLine(true, "G", VrrpState.BACKUP, 0),
-            new VrrpLine(false, "a b", VrrpState.FAULT, 0));
+            new VrrpNotification(false, "VI_1", VrrpState.MASTER, 198),
+            new VrrpNotification(true, "G", VrrpState.BACKUP, 0),
+            new VrrpNotification(false, "a b", VrrpState.FAULT, 0));
     assertThat(lines.parsedLineCount()).isEqualTo(3);
     assertThat(lines.malformedLineCount()).isZero();
   }
@@ -36,7 +36,7 @@ class VrrpLineDecoderTest {
   void parsesEveryVrrpStateAndIdentifiesMasterStates() throws Exception {
     List<VrrpState> masters = new ArrayList<>();
     for (VrrpState state : VrrpState.values()) {
-      VrrpLine line = VrrpLine.parse("INSTANCE \"VI_1\" " + state + " 1");
+      VrrpNotification line = VrrpNotification.parse("INSTANCE \"VI_1\" " + state + " 1");
       assertThat(line.state()).isEqualTo(state);
       if (state.isMaster()) {
         masters.add(state);
@@ -64,8 +64,8 @@ class VrrpLineDecoderTest {
           INSTANCE "VI_1" MASTER 256     | 256
           """)
   void malformedLineIsRejectedWithAReason(String line, String reason) {
-    assertThatThrownBy(() -> VrrpLine.parse(line))
-        .isInstanceOf(VrrpLine.MalformedLineException.class)
+    assertThatThrownBy(() -> VrrpNotification.parse(line))
+        .isInstanceOf(VrrpNotification.MalformedLineException.class)
         .hasMessageContaining(reason);
   }
 
@@ -75,18 +75,18 @@ class VrrpLineDecoderTest {
     feed("x".repeat(10_000) + "\n");
     feed("INSTANCE \"VI_1\" MASTER 100\n");
     assertThat(decoded)
-        .extracting(VrrpLine::state)
+        .extracting(VrrpNotification::state)
         .containsExactly(VrrpState.BACKUP, VrrpState.MASTER);
     assertThat(lines.malformedLineCount()).isEqualTo(2);
   }
 
   @Test
-  void acceptsTheLongestNameAndRejectsPaddedOrOverlongLines() {
+  void acceptsMaximumInstanceNameLengthButRejectsPaddedOrOverlongLines() {
     String start = "INSTANCE \"VI_1\" MASTER 100";
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length()) + "\n");
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length() + 1) + "\n");
     assertThat(lines.malformedLineCount()).isEqualTo(2);
-    feed("INSTANCE \"" + "n".repeat(VrrpLine.MAX_NAME) + "\" MASTER 100\n");
+    feed("INSTANCE \"" + "n".repeat(VrrpNotification.MAX_NAME) + "\" MASTER 100\n");
     assertThat(lines.parsedLineCount()).isEqualTo(1);
   }
 

@@ -11,7 +11,7 @@ class VrrpStateTrackerTest {
   private final VrrpStateTracker states = new VrrpStateTracker(List.of());
 
   private boolean reportState(String name, VrrpState state) {
-    return states.applyNotification(new VrrpLine(false, name, state, 100));
+    return states.applyNotification(new VrrpNotification(false, name, state, 100));
   }
 
   private void startAsMaster(String... names) {
@@ -31,7 +31,7 @@ class VrrpStateTrackerTest {
   }
 
   @Test
-  void aBriefTimeAsMasterIsRemembered() {
+  void remembersMasterTransitionAfterInstanceReturnsToBackup() {
     reportState("VI_1", VrrpState.BACKUP);
     assertThat(states.becameMasterWithin(Duration.ofHours(1))).isFalse();
     reportState("VI_1", VrrpState.MASTER);
@@ -67,7 +67,7 @@ class VrrpStateTrackerTest {
   }
 
   @Test
-  void staleMasterOfAKilledKeepalivedIsForgottenAfterACleanRestart() {
+  void forgetsMasterStateFromKilledKeepalivedAfterNextCleanRestart() {
     startAsMaster("VI_1", "VI_2");
     // keepalived is killed and restarted with only VI_1.
     reportState("VI_1", VrrpState.BACKUP);
@@ -80,10 +80,10 @@ class VrrpStateTrackerTest {
   @Test
   void ignoresUnwatchedInstancesAndGroups() {
     VrrpStateTracker one = new VrrpStateTracker(List.of("VI_1"));
-    one.applyNotification(new VrrpLine(false, "VI_1", VrrpState.MASTER, 100));
-    one.applyNotification(new VrrpLine(false, "VI_2", VrrpState.STOP, 100));
-    one.applyNotification(new VrrpLine(false, "VI_2", VrrpState.BACKUP, 100));
-    one.applyNotification(new VrrpLine(true, "VI_1", VrrpState.STOP, 0));
+    one.applyNotification(new VrrpNotification(false, "VI_1", VrrpState.MASTER, 100));
+    one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.STOP, 100));
+    one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.BACKUP, 100));
+    one.applyNotification(new VrrpNotification(true, "VI_1", VrrpState.STOP, 0));
     assertThat(one.isAnyMaster()).isTrue();
     assertThat(one.statesByInstance()).containsOnlyKeys("VI_1");
   }

@@ -16,7 +16,7 @@ class WarningCatalogueTest {
       Path.of("src/test/resources/io/ssyncd/node/warning/codes-1.0.0.txt");
 
   @Test
-  void theManualPageIsUpToDate() throws IOException {
+  void warningsReferencePageMatchesCatalogue() throws IOException {
     assertThat(Files.readString(Path.of("../docs/reference/warnings.md")))
         .withFailMessage(
             "docs/reference/warnings.md is out of date. Run:%n%s", WarningsPage.COMMAND)
@@ -24,7 +24,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void containsEveryReleasedCode() throws IOException {
+  void containsEveryWarningCodeOfFirstRelease() throws IOException {
     assertThat(Files.readAllLines(RELEASED_CODES))
         .hasSize(107)
         .allSatisfy(code -> assertThat(WarningCatalogue.find(code)).as(code).isPresent());
@@ -33,7 +33,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void releasedCodesKeepTheirExitCodes() throws IOException {
+  void warningsOfFirstReleaseStillCauseSameExitCodes() throws IOException {
     List<String> harmless =
         Files.readAllLines(RELEASED_CODES).stream()
             .filter(code -> !WarningCatalogue.severityOf(new Warning(code, "")).isUnhealthy())
@@ -57,11 +57,14 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void everyEntryFitsTheTerminalAndTheManual() {
+  void everyWarningHasShortAdviceAndWellFormedManualText() {
     for (WarningCatalogue entry : WarningCatalogue.values()) {
-      assertThat(entry.advice(entry.with(""))).as(entry.code()).isNotBlank().hasSizeLessThan(76);
+      assertThat(entry.advice(entry.createWarning("")))
+          .as(entry.code())
+          .isNotBlank()
+          .hasSizeLessThan(76);
       assertThat(entry.title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
-      assertThat(List.of(entry.meaning(), entry.remedy()))
+      assertThat(List.of(entry.meaning(), entry.remedyForManual()))
           .as(entry.code())
           .allSatisfy(text -> assertThat(text).endsWith(".").doesNotContain("|", "\n"));
       assertThat(entry.fields()).doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);
@@ -77,14 +80,17 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void poundDeafAdviceDependsOnFieldsAndNotOnText() {
+  void adviceForPoundWithoutSessionEventsUsesPidFieldRatherThanWarningText() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
-    WarningField.Value pid = WarningField.PID.withValue(4711);
+    WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 
-    assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1", pid))).contains("kill -9 4711");
-    assertThat(WarningCatalogue.adviceFor(deaf.with("kill -9 1"))).doesNotContain("kill -9 1");
+    assertThat(WarningCatalogue.adviceFor(deaf.createWarning("kill -9 1", pid)))
+        .contains("kill -9 4711");
+    assertThat(WarningCatalogue.adviceFor(deaf.createWarning("kill -9 1")))
+        .doesNotContain("kill -9 1");
     assertThat(
-            WarningCatalogue.adviceFor(deaf.with("", pid, WarningField.MONITOR.withValue(false))))
+            WarningCatalogue.adviceFor(
+                deaf.createWarning("", pid, WarningField.MONITOR.withValue(false))))
         .startsWith("Restart")
         .doesNotContain("4711");
   }
@@ -94,25 +100,27 @@ class WarningCatalogueTest {
    * restore sessions from it.
    */
   @Test
-  void noQuorumWarningSuggestsLastKnownWriteOnlyIfMemberHasReplica() {
+  void noQuorumAdviceSuggestsRestoringLocalReplicaOnlyIfOneExists() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
-    assertThat(entry.advice(entry.with("--last-known", WarningField.LAST_KNOWN.withValue(false))))
+    assertThat(
+            entry.advice(
+                entry.createWarning("--last-known", WarningField.LAST_KNOWN.withValue(false))))
         .doesNotContain("--last-known");
-    assertThat(entry.advice(entry.with("", WarningField.LAST_KNOWN.withValue(true))))
+    assertThat(entry.advice(entry.createWarning("", WarningField.LAST_KNOWN.withValue(true))))
         .contains("ssyncdctl write all --last-known");
   }
 
   @Test
-  void fieldsDoNotChangeHowWarningsCompare() {
+  void warningEqualityIgnoresStructuredFields() {
     Warning plain = new Warning("lag", "lb2 is behind");
     Warning detailed =
-        WarningCatalogue.LAG.with("lb2 is behind", WarningField.MEMBER.withValue("lb2"));
+        WarningCatalogue.LAG.createWarning("lb2 is behind", WarningField.MEMBER.withValue("lb2"));
 
     assertThat(detailed).isEqualTo(plain).hasSameHashCodeAs(plain);
     assertThat(detailed).hasToString("Warning[code=lag, text=lb2 is behind]");
     assertThat(plain.fields()).isEmpty();
-    assertThat(WarningField.MEMBER.addTo(detailed, "lb1").fields())
+    assertThat(WarningField.MEMBER.addToWarningIfAbsent(detailed, "lb1").fields())
         .isEqualTo(Map.of("member", "lb2"));
   }
 }

@@ -45,7 +45,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void anUnrelatedWarningDoesNotHideTheAdviceForAFailedWrite() {
+  void writeFailureIsNotGroupedWithUnrelatedWarning() {
     assertThat(groups("table-slow lb1 recent", "sink-failed lb1 recent")).hasSize(2);
   }
 
@@ -70,8 +70,8 @@ class WarningGroupsTest {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     List<Warning> warnings =
         List.of(
-            deaf.with("a", WarningField.PID.withValue(1)),
-            deaf.with("b", WarningField.PID.withValue(2)));
+            deaf.createWarning("a", WarningField.PID.withValue(1)),
+            deaf.createWarning("b", WarningField.PID.withValue(2)));
 
     assertThat(WarningGroups.groupByCause(warnings)).hasSize(2);
   }

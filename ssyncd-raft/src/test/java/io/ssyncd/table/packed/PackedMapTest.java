@@ -22,7 +22,7 @@ class PackedMapTest {
   private static final int KEYS = 800;
 
   /** Hash functions that range from well distributed to the worst case for colliding keys. */
-  private enum Hashes implements PackedMap.Hash {
+  private enum Hashes implements PackedMap.KeyHasher {
     GOOD {
       @Override
       public long hash(byte[] from, int at, int length) {
@@ -150,7 +150,7 @@ class PackedMapTest {
    * size.
    */
   @Test
-  void segmentsStayShortWhileTheMapGrows() {
+  void segmentSizeStaysBoundedAsRecordsAreAdded() {
     PackedMap map = new PackedMap(KEY_LENGTH_OFFSET);
     List<Integer> longest = new ArrayList<>();
     for (int number = 0; number < 50_000; number++) {

@@ -25,7 +25,7 @@ final class NftDesiredElements {
   private final MapShape map;
   private final TableView cluster;
   private final Optional<RecentToNftConverter> recent;
-  private final ChangedRecords records;
+  private final NftRecordsToWrite records;
   private final Map<Bytes, Element> byKey;
 
   /**
@@ -44,7 +44,7 @@ final class NftDesiredElements {
   NftDesiredElements(
       MapShape map,
       TableView cluster,
-      ChangedRecords records,
+      NftRecordsToWrite records,
       Optional<RecentToNftConverter> recent,
       ScopeReport.Tally tally) {
     this.map = map;
@@ -116,7 +116,7 @@ final class NftDesiredElements {
     }
   }
 
-  Collection<Element> all() {
+  Collection<Element> allElements() {
     return byKey.values();
   }
 

@@ -42,17 +42,17 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
       for (String table : tablesOfSelectedMaps(names)) {
         TableRules rules = kernel.rules(table).orElse(null);
         if (rules != null
-            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.Family.IPV4)) {
+            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV4)) {
           all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
         if (rules != null
-            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.Family.IPV6)) {
+            && forwarding.isNeededButDisabled(rules, IpForwardingSettings.IpVersion.IPV6)) {
           all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }
     } catch (IOException e) {
       all.add(
-          WarningCatalogue.NOT_CHECKED.with(
+          WarningCatalogue.NOT_CHECKED.createWarning(
               "The nftables maps and forwarding could not be checked (%s). Run the check as root."
                   .formatted(e.getMessage())));
     }
@@ -71,13 +71,13 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
   }
 
   private static Warning missingMapOrSetWarning(String key, String name, String effect) {
-    return WarningCatalogue.NFT_MAP_MISSING.with(
+    return WarningCatalogue.NFT_MAP_MISSING.createWarning(
         "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
             .formatted(key, name, effect));
   }
 
   private static Warning forwardingOffWarning(String table, String family, String setting) {
-    return WarningCatalogue.FORWARDING_OFF.with(
+    return WarningCatalogue.FORWARDING_OFF.createWarning(
         "%1$s forwarding is off, so the farm in table %2$s cannot send %1$s clients to backends on other hosts. Set %3$s = 1."
             .formatted(family, table, setting));
   }

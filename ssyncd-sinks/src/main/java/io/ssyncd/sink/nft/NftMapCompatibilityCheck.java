@@ -28,25 +28,25 @@ final class NftMapCompatibilityCheck {
    * The map declaration and the digest of its replicated records at the last successful check. The
    * check is skipped while both stay the same.
    */
-  private record PassedCheck(MapShape map, String digest) {}
+  private record LastSuccessfulCheck(MapShape map, String digest) {}
 
-  private final NftMapScopes scopes;
-  private final Map<String, PassedCheck> passed = new HashMap<>();
+  private final NftRecordRouter scopes;
+  private final Map<String, LastSuccessfulCheck> passed = new HashMap<>();
 
-  NftMapCompatibilityCheck(NftMapScopes scopes) {
+  NftMapCompatibilityCheck(NftRecordRouter scopes) {
     this.scopes = scopes;
   }
 
   Readiness check(MapShape map, TableView table) {
     Scope scope = new Scope(Kind.NFT, map.name());
-    if (scopes.recentConverter(map.name()).isPresent()
+    if (scopes.findXtRecentConverterForMap(map.name()).isPresent()
         && !RecentToNftConverter.isAddressToMarkMap(map)) {
       return Readiness.notReady(
           "nft.from-recent needs a map from addresses to marks, but "
               + map.name()
               + " has another type");
     }
-    PassedCheck inputs = new PassedCheck(map, table.digest(scope));
+    LastSuccessfulCheck inputs = new LastSuccessfulCheck(map, table.digest(scope));
     if (inputs.equals(passed.get(map.name()))) {
       return Readiness.READY;
     }

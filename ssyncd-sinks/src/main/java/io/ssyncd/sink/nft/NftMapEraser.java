@@ -85,7 +85,7 @@ final class NftMapEraser {
       existing.values().removeIf(each -> each.endMs() == 0 || wasUsedAfter(map, each, began));
       if (!existing.isEmpty()) {
         removed +=
-            new ElementWriter(maps, map, Fence.NONE, existing)
+            new NftElementWriter(maps, map, Fence.NONE, existing)
                 .remove(List.copyOf(existing.keySet()));
         deleteRounds++;
         cleanListings = 0;
@@ -138,7 +138,7 @@ final class NftMapEraser {
   private int deleteElements(MapShape map, List<OpaqueKey> keys)
       throws IOException, InterruptedException, FencedException {
     Map<Bytes, Element> existing = new HashMap<>();
-    ElementWriter writer = new ElementWriter(maps, map, Fence.NONE, existing);
+    NftElementWriter writer = new NftElementWriter(maps, map, Fence.NONE, existing);
     writer.refreshFromKernel(NftDesiredElements.toKernelKeys(map, keys));
     int deletedCount = writer.remove(List.copyOf(existing.keySet()));
     log.info("Purged {} elements from the nftables map {}.", deletedCount, map.name());

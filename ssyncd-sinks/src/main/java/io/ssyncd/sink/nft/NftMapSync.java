@@ -69,7 +69,7 @@ final class NftMapSync {
     this.wanted = wanted;
     this.seenByPoller = seenByPoller;
     this.tally = tally;
-    this.existing = new HashMap<>(2 * wanted.all().size());
+    this.existing = new HashMap<>(2 * wanted.allElements().size());
   }
 
   /**
@@ -78,8 +78,9 @@ final class NftMapSync {
    * @param backends tests whether a map value is a valid backend
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int run(Predicate<Bytes> backends) throws IOException, InterruptedException, FencedException {
-    ElementWriter writer = new ElementWriter(maps, map, order.fence(), existing);
+  int writeOrDryRun(Predicate<Bytes> backends)
+      throws IOException, InterruptedException, FencedException {
+    NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
     planChanges(backends);
     if (deletedLocally > 0) {
@@ -97,7 +98,7 @@ final class NftMapSync {
     dropped.removeIf(
         key -> {
           Element current = existing.get(key);
-          return current == null || !isDeletedInCluster(current);
+          return current == null || !shouldRemoveAfterClusterDeletion(current);
         });
     tally.removed(writer.remove(dropped));
     writer.put(writes, !order.routine() || order.serving());
@@ -107,7 +108,7 @@ final class NftMapSync {
             Reason.EXPIRED,
             writer.expiredCount(),
             "the elements expired before they could be written")
-        .refused(Reason.TABLE_FULL, writer.noSpaceCount(), mapFullMessage());
+        .refused(Reason.TABLE_FULL, writer.skippedBecauseMapFullCount(), mapFullMessage());
     writer
         .failureReasonsByElement()
         .forEach(
@@ -152,7 +153,7 @@ final class NftMapSync {
    * Reads the map's current elements. A listing can miss elements, so keys that appear to have been
    * deleted are also looked up individually.
    */
-  private void loadExistingElements(ElementWriter writer) throws IOException {
+  private void loadExistingElements(NftElementWriter writer) throws IOException {
     Optional<Collection<Bytes>> keys = wanted.keysToLookUp();
     if (keys.isPresent()) {
       writer.refreshFromKernel(keys.get());
@@ -160,7 +161,7 @@ final class NftMapSync {
     }
     maps.list(map, each -> existing.put(each.key(), each));
     writer.refreshFromKernel(
-        wanted.all().stream()
+        wanted.allElements().stream()
             .map(Element::key)
             .filter(key -> !existing.containsKey(key) && seenByPoller.test(key))
             .toList());
@@ -168,7 +169,7 @@ final class NftMapSync {
 
   private boolean isUpToDate(Element each) {
     Element current = existing.get(each.key());
-    return current != null && ElementWriter.isUpToDate(each, current);
+    return current != null && NftElementWriter.isUpToDate(each, current);
   }
 
   private boolean isMissingFromKernelMap(Element each) {
@@ -178,10 +179,10 @@ final class NftMapSync {
   private void planChanges(Predicate<Bytes> backends) {
     long now = System.currentTimeMillis();
     int known = 0;
-    for (Element each : wanted.all()) {
+    for (Element each : wanted.allElements()) {
       Element current = existing.get(each.key());
       known += current == null ? 0 : 1;
-      if (current != null && ElementWriter.isUpToDate(each, current)) {
+      if (current != null && NftElementWriter.isUpToDate(each, current)) {
         tally.unchanged(1);
       } else if (each.endMs() <= now) {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
@@ -215,7 +216,7 @@ final class NftMapSync {
       if (current.endMs() == 0 || wanted.containsKey(current.key())) {
         continue;
       }
-      if (isDeletedInCluster(current)) {
+      if (shouldRemoveAfterClusterDeletion(current)) {
         dropped.add(current.key());
         recordDryRunAction(
             "remove",
@@ -239,7 +240,7 @@ final class NftMapSync {
    * deleted it. Returns false if this host is replicating its own map to the cluster and has
    * already seen the element, because the local map then takes precedence.
    */
-  private boolean isDeletedInCluster(Element current) {
+  private boolean shouldRemoveAfterClusterDeletion(Element current) {
     return !seenByPoller.test(current.key())
         && wanted.wasDeletedAfterLastUse(current, System.currentTimeMillis());
   }
@@ -262,7 +263,7 @@ final class NftMapSync {
    * Verifies the written elements. An element that a packet has refreshed since the write does not
    * count as a mismatch.
    */
-  private void verifyWrittenElements(ElementWriter writer) throws IOException {
+  private void verifyWrittenElements(NftElementWriter writer) throws IOException {
     List<Element> written = writer.writtenElements();
     if (wanted.keysToLookUp().isPresent() || written.size() * LOOKUP_COST_RATIO < existing.size()) {
       writer.refreshFromKernel(written.stream().map(Element::key).toList());

@@ -45,7 +45,7 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private final NftConfig config;
   private final MapsOpener opener;
-  private final NftMapScopes scopes;
+  private final NftRecordRouter scopes;
   private final NftBackendSets backends;
   private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
@@ -75,7 +75,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       TableFiles recentTables) {
     this.config = config;
     this.opener = opener;
-    this.scopes = new NftMapScopes(config);
+    this.scopes = new NftRecordRouter(config);
     this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
@@ -110,7 +110,7 @@ final class NftReadiness implements ReadinessPoller.Check {
           map == null ? readinessForMissingMap(name) : checkMap(map, mapsWithRecords, table);
       boolean isGlob = name.contains("*") || name.contains("?");
       if (found.isProblem()
-          && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(tableOf(name)))) {
+          && (isGlob ? !unmigrated.isEmpty() : unmigrated.contains(tableNameOfMap(name)))) {
         found =
             Readiness.notReady(
                     "this host has not yet moved the farm from iptables to nftables: "
@@ -147,7 +147,7 @@ final class NftReadiness implements ReadinessPoller.Check {
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
           : Readiness.READY;
     }
-    Optional<TableRules> active = rules.getOrDefault(tableOf(map.name()), Optional.empty());
+    Optional<TableRules> active = rules.getOrDefault(tableNameOfMap(map.name()), Optional.empty());
     Readiness result =
         active.isEmpty() ? Readiness.READY : checkRules(map, active.get(), mapsWithRecords);
     String emptySet = emptyBackendSets.get(map.name());
@@ -165,14 +165,14 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private Readiness checkRules(MapShape map, TableRules active, Set<String> mapsWithRecords)
       throws IOException {
-    String table = tableOf(map.name());
+    String table = tableNameOfMap(map.name());
     if (!usesMap(active, map.name())) {
       // A map that no rule uses is harmless if it has no records and another selected map of the
       // same table is in use. For example, an IPv4-only site may keep an unused IPv6 map.
       boolean spare =
           !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
-                  .anyMatch(other -> tableOf(other).equals(table) && usesMap(active, other));
+                  .anyMatch(other -> tableNameOfMap(other).equals(table) && usesMap(active, other));
       return spare
           ? Readiness.READY
           : Readiness.unavailable("no active rule uses the map " + map.name());
@@ -195,11 +195,12 @@ final class NftReadiness implements ReadinessPoller.Check {
     // check IPv4 only.
     boolean inUse =
         mapsWithRecords.contains(map.name())
-            || (mapsWithRecords.stream().noneMatch(other -> tableOf(other).equals(table))
+            || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))
                 && !(ipv6 && active.dnat4()));
     if (inUse
         && forwarding.isNeededButDisabled(
-            active, ipv6 ? IpForwardingSettings.Family.IPV6 : IpForwardingSettings.Family.IPV4)) {
+            active,
+            ipv6 ? IpForwardingSettings.IpVersion.IPV6 : IpForwardingSettings.IpVersion.IPV4)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"
               .formatted(ipv6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward", table));
@@ -218,7 +219,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     try {
       return recentTables.names().stream()
           .flatMap(name -> scopes.targetMaps(Scope.table(name)).stream())
-          .map(map -> tableOf(map.name()))
+          .map(map -> tableNameOfMap(map.name()))
           .collect(Collectors.toSet());
     } catch (NoSuchFileException e) {
       return Set.of(); // The xt_recent kernel module is not loaded, so no farm uses it.
@@ -238,7 +239,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     for (MapShape map : maps.all()) {
       if (scopes.isSelected(map.name())) {
         selected.put(map.name(), map);
-        String table = tableOf(map.name());
+        String table = tableNameOfMap(map.name());
         if (!rules.containsKey(table)) {
           rules.put(table, maps.rules(table));
         }
@@ -252,7 +253,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private Map<String, Boolean> detectOptionalRules() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
-      String table = tableOf(map);
+      String table = tableNameOfMap(map);
       TableRules active = rules.getOrDefault(table, Optional.empty()).orElse(null);
       if (active != null) {
         parts.put("an active rule that uses the map " + map, usesMap(active, map));
@@ -277,11 +278,11 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   private static boolean usesMap(TableRules active, String map) {
-    return active.usedMaps().contains(map.substring(tableOf(map).length() + 1));
+    return active.usedMaps().contains(map.substring(tableNameOfMap(map).length() + 1));
   }
 
   /** Returns the {@code FAMILY TABLE} prefix of a full map name. */
-  private static String tableOf(String map) {
+  private static String tableNameOfMap(String map) {
     int end = map.indexOf(' ', map.indexOf(' ') + 1);
     return end < 0 ? map : map.substring(0, end);
   }

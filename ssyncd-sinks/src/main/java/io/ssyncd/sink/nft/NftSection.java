@@ -60,7 +60,7 @@ public final class NftSection {
             nft.integer("refresh-percent", 10, 1, 50),
             nft.word("conntrack", ConntrackMode.AUTO, ConntrackMode.class) == ConntrackMode.AUTO,
             readBackendSets(nft.section("backends")),
-            readFromRecent(nft.section("from-recent"), maps)),
+            readXtRecentTablesByMap(nft.section("from-recent"), maps)),
         warningsForDuplicateGlobs(globs));
   }
 
@@ -70,7 +70,7 @@ public final class NftSection {
         .distinct()
         .map(
             glob ->
-                WarningCatalogue.NFT_MAPS_TWICE.with(
+                WarningCatalogue.NFT_MAPS_TWICE.createWarning(
                     "nft.maps lists \""
                         + glob
                         + "\" twice. Check whether one of the two should name another map."))
@@ -108,7 +108,8 @@ public final class NftSection {
     return sets;
   }
 
-  private static Map<String, RecentTables> readFromRecent(KindSettings fromRecent, MapGlobs maps) {
+  private static Map<String, RecentTables> readXtRecentTablesByMap(
+      KindSettings fromRecent, MapGlobs maps) {
     Map<String, RecentTables> all = new LinkedHashMap<>();
     for (String map : fromRecent.names()) {
       validateName(fromRecent, map, map, "a map");

@@ -43,7 +43,7 @@ public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
 
   private final SharedNftConnection maps;
-  private final NftMapScopes scopes;
+  private final NftRecordRouter scopes;
   private final NftBackendSets backends;
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningChecker warningChecker;
@@ -63,7 +63,7 @@ public final class NftSink implements SessionSink {
       WrittenNftMapTracker written,
       BiPredicate<MapShape, Bytes> seenByPoller) {
     this.maps = maps;
-    this.scopes = new NftMapScopes(config);
+    this.scopes = new NftRecordRouter(config);
     this.backends = new NftBackendSets(config.backends());
     this.seenByPoller = seenByPoller;
     this.warningChecker = new NftWarningChecker(maps, scopes);
@@ -77,7 +77,7 @@ public final class NftSink implements SessionSink {
 
   @Override
   public List<Warning> warnings() {
-    return warnings.all(warningChecker::isResolved);
+    return warnings.all(warningChecker::isWarningResolved);
   }
 
   /** Checks for maps that have replicated elements but do not exist on this host. */
@@ -92,7 +92,7 @@ public final class NftSink implements SessionSink {
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return warningChecker.isResolved(report);
+    return warningChecker.areReportedProblemsResolved(report);
   }
 
   @Override
@@ -103,7 +103,7 @@ public final class NftSink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder mapOrder = toMapOrder(order);
+    WriteOrder mapOrder = replaceXtRecentTablesWithMaps(order);
     if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
@@ -158,18 +158,18 @@ public final class NftSink implements SessionSink {
       return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
-    ChangedRecords only = new ChangedRecords(records, Optional.of(List.of()), 0);
+    NftRecordsToWrite only = new NftRecordsToWrite(records, Optional.of(List.of()), 0);
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .run(backends.backendFilter(map, in, tally));
+        .writeOrDryRun(backends.backendFilter(map, in, tally));
   }
 
   /**
    * Returns a copy of the write request in which each xt_recent table is replaced by the nftables
    * maps that receive the table's entries.
    */
-  private WriteOrder toMapOrder(WriteOrder order) {
+  private WriteOrder replaceXtRecentTablesWithMaps(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
             .flatMap(scope -> scopes.targetMaps(scope).stream())
@@ -243,17 +243,17 @@ public final class NftSink implements SessionSink {
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
     }
-    Optional<RecentToNftConverter> recent = scopes.recentConverter(name);
+    Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
     // On a follower, only ssyncd changes the map, so write just the records that changed since the
     // last write. A request that names no map is the periodic full write, which compares all
     // records.
     Map<SessionKey, SessionRecord> recordsByKey =
-        order.routine() && recent.isEmpty() ? ChangedRecords.byKey(records) : Map.of();
-    ChangedRecords changed =
+        order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
+    NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
-            ? ChangedRecords.all(records)
-            : ChangedRecords.selectChangedSinceLastWrite(
+            ? NftRecordsToWrite.selectAll(records)
+            : NftRecordsToWrite.selectChangedSinceLastWrite(
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
@@ -261,7 +261,7 @@ public final class NftSink implements SessionSink {
     }
     NftMapSync write =
         new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally);
-    long elements = write.run(backends.backendFilter(map, in, tally));
+    long elements = write.writeOrDryRun(backends.backendFilter(map, in, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -287,7 +287,7 @@ public final class NftSink implements SessionSink {
     if (RecentToNftConverter.isAddressToMarkMap(map)) {
       tally.refused(
           Reason.TYPE_DIFFERS,
-          recent.countOtherIpVersion(map, order.table()),
+          recent.countEntriesWithMismatchedIpVersion(map, order.table()),
           "the map accepts only "
               + map.key()
               + " keys, so ssyncd skips clients of the other IP version (IPv4 or IPv6) when it"

@@ -27,10 +27,10 @@ final class NftWarningChecker {
   private static final int NEARLY_FULL_PERCENT = 90;
 
   private final SharedNftConnection maps;
-  private final NftMapScopes scopes;
+  private final NftRecordRouter scopes;
   private volatile @Nullable TableView cluster;
 
-  NftWarningChecker(SharedNftConnection maps, NftMapScopes scopes) {
+  NftWarningChecker(SharedNftConnection maps, NftRecordRouter scopes) {
     this.maps = maps;
     this.scopes = scopes;
   }
@@ -46,7 +46,7 @@ final class NftWarningChecker {
   }
 
   /** Returns whether the cause of the given warning for the given map no longer exists. */
-  boolean isResolved(String code, String map) {
+  boolean isWarningResolved(String code, String map) {
     TableView replicatedState = cluster;
     if (replicatedState == null) {
       return false;
@@ -61,7 +61,7 @@ final class NftWarningChecker {
   }
 
   /** Returns whether all problems in a write report have since been resolved. */
-  boolean isResolved(ScopeReport report) {
+  boolean areReportedProblemsResolved(ScopeReport report) {
     TableView replicatedState = cluster;
     if (replicatedState == null || report.complete()) {
       return replicatedState != null;

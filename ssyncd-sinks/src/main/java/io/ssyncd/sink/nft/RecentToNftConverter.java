@@ -112,7 +112,7 @@ final class RecentToNftConverter {
   }
 
   /** Returns the number of entries whose IP version differs from that of the map's keys. */
-  int countOtherIpVersion(MapShape map, TableView cluster) {
+  int countEntriesWithMismatchedIpVersion(MapShape map, TableView cluster) {
     int length = map.key().bytes();
     return (int)
         cluster.counts().keySet().stream()

@@ -25,13 +25,13 @@ final class SharedNftConnection implements AutoCloseable {
 
   /** An operation on the nftables maps that may take a long time. */
   @FunctionalInterface
-  interface Operation<T> {
+  interface BlockingMapOperation<T> {
     T apply(NftMaps maps) throws IOException, InterruptedException, FencedException;
   }
 
   /** A read-only query that the kernel responds to immediately. */
   @FunctionalInterface
-  interface Query<T> {
+  interface QuickMapQuery<T> {
     T apply(NftMaps maps) throws IOException;
   }
 
@@ -40,7 +40,7 @@ final class SharedNftConnection implements AutoCloseable {
   }
 
   /** Waits for exclusive access to the connection, and then runs the operation. */
-  <T> T runExclusively(Operation<T> work)
+  <T> T runExclusively(BlockingMapOperation<T> work)
       throws IOException, InterruptedException, FencedException {
     lock.lockInterruptibly();
     try {
@@ -58,7 +58,7 @@ final class SharedNftConnection implements AutoCloseable {
    * connection is busy or closed. Also returns {@code fallback} if netlink is unavailable, because
    * running the nft program instead would be too slow.
    */
-  <T> T tryQuery(Query<T> query, T fallback) {
+  <T> T tryQuery(QuickMapQuery<T> query, T fallback) {
     if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {
       return fallback;
     }

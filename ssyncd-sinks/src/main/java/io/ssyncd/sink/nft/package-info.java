@@ -1,7 +1,7 @@
 /**
  * Writes replicated elements into nftables maps with their remaining lifetime. Start with {@link
  * NftSink}. {@code NftDesiredElements} holds the replicated elements for a map. {@code NftMapSync}
- * updates the map in chunks through an {@code ElementWriter}, and verifies the result. {@code
+ * updates the map in chunks through an {@code NftElementWriter}, and verifies the result. {@code
  * NftMapEraser} deletes elements at an operator's request.
  */
 @NullMarked

@@ -140,33 +140,33 @@ public final class BackupListener implements AutoCloseable {
         counters.frameCount(),
         counters.notSentByReason(),
         counters.disconnectsByReason(),
-        counters.wereMultipleServicesSent());
+        counters.hasSentListenerWithMultipleServices());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     if (!problem.isEmpty()) {
-      all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.with(problem));
+      all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.createWarning(problem));
     }
     long ids = counters.notSentByReason().getOrDefault("id-over-255", 0L);
     if (ids > 0 && !connections.isEmpty()) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_IDS.with(
+          WarningCatalogue.OLD_BACKUP_IDS.createWarning(
               ids
                   + " changes were not sent to legacy backups, because the legacy protocol cannot"
                   + " carry a listener, service or backend ID over 255."));
     }
     if (connections.stream().anyMatch(LegacyBackupConnection::hasUnmappableSessions)) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_PLACES.with(
+          WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
               counters.notSentByReason().get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.wereMultipleServicesSent() && !connections.isEmpty()) {
+    if (counters.hasSentListenerWithMultipleServices() && !connections.isEmpty()) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_SERVICES.with(
+          WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
                   + " sessions of only one service per listener. If the legacy backup takes over,"
                   + " the sessions of the other services are lost."));

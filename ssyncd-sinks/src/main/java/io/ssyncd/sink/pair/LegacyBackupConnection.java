@@ -194,7 +194,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           new LegacyBackupFrameWriter(
               new WriteTimingOutputStream(socket.getOutputStream()), stamps, positions, counters);
       while (!closed.get()) {
-        if (fullDumpRequested || positions.pollNewlyMappable()) {
+        if (fullDumpRequested || positions.recheckUnmappableSessions()) {
           fullDumpRequested = false;
           sendFullDump(frames);
         }

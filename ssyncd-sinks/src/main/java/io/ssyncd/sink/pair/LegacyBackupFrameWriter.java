@@ -71,12 +71,12 @@ final class LegacyBackupFrameWriter {
     }
     HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
-    if (newer || !isEncodableOrCountSkipped(PairEncoder.refusal(session))) {
+    if (newer || !checkEncodableAndCountIfSkipped(PairEncoder.refusal(session))) {
       return;
     }
-    detectMultipleServices(session.key());
+    detectListenerWithMultipleServices(session.key());
     sentScopes.add(session.key().scope());
-    PairEncoder.session(session, bufferWithSpace());
+    PairEncoder.session(session, flushIfFullAndGetBuffer());
     counters.countFrame();
   }
 
@@ -84,15 +84,15 @@ final class LegacyBackupFrameWriter {
    * Detects a second service on one listener. A legacy backup drops all other services of a
    * listener when a new one appears.
    */
-  private void detectMultipleServices(HttpKey key) {
+  private void detectListenerWithMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
-      counters.recordThatMultipleServicesWereSent();
+      counters.recordListenerWithMultipleServices();
     }
   }
 
   private void put(RecentEntry entry) throws IOException, InterruptedException {
-    if (!isEncodableOrCountSkipped(PairEncoder.refusal(entry.key()))) {
+    if (!checkEncodableAndCountIfSkipped(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -103,7 +103,7 @@ final class LegacyBackupFrameWriter {
       return;
     }
     sentScopes.add(entry.key().scope());
-    PairEncoder.entry(entry.key(), entry.ttl(), jiffies, bufferWithSpace());
+    PairEncoder.entry(entry.key(), entry.ttl(), jiffies, flushIfFullAndGetBuffer());
     counters.countFrame();
   }
 
@@ -121,8 +121,8 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && isEncodableOrCountSkipped(PairEncoder.refusal(recent))) {
-      PairEncoder.entryGone(recent, bufferWithSpace());
+        && checkEncodableAndCountIfSkipped(PairEncoder.refusal(recent))) {
+      PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
   }
@@ -138,8 +138,8 @@ final class LegacyBackupFrameWriter {
       // The client's session still exists under its other key form (service label or index), so
       // send that session instead of a deletion.
       put(other);
-    } else if (isEncodableOrCountSkipped(PairEncoder.refusal(key))) {
-      PairEncoder.sessionGone(key, bufferWithSpace());
+    } else if (checkEncodableAndCountIfSkipped(PairEncoder.refusal(key))) {
+      PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
   }
@@ -155,20 +155,20 @@ final class LegacyBackupFrameWriter {
   private void clearScope(Scope scope) throws IOException {
     if (sentScopes.remove(scope)) {
       if (scope.kind() == Kind.HTTP) {
-        PairEncoder.farmCleared(scope.name(), bufferWithSpace());
+        PairEncoder.farmCleared(scope.name(), flushIfFullAndGetBuffer());
       } else {
-        PairEncoder.tableFlushed(scope.name(), bufferWithSpace());
+        PairEncoder.tableFlushed(scope.name(), flushIfFullAndGetBuffer());
       }
       counters.countFrame();
     }
   }
 
-  private boolean isEncodableOrCountSkipped(Optional<String> refusal) {
+  private boolean checkEncodableAndCountIfSkipped(Optional<String> refusal) {
     refusal.ifPresent(counters::countNotSent);
     return refusal.isEmpty();
   }
 
-  private ByteBuffer bufferWithSpace() throws IOException {
+  private ByteBuffer flushIfFullAndGetBuffer() throws IOException {
     if (chunk.remaining() < PairEncoder.MAX_FRAME) {
       flush();
     }

@@ -22,7 +22,7 @@ final class BasicAuthCredentials {
    * Returns whether the key is Base64 for printable text with a colon. Other kinds of key rarely
    * have that form.
    */
-  static boolean matches(Bytes key) {
+  static boolean looksLikeCredentials(Bytes key) {
     String text = new String(key.toArray(), StandardCharsets.ISO_8859_1);
     if (!BASE64.matcher(text).matches()) {
       return false;

@@ -126,7 +126,7 @@ final class CatchUpDumpScheduler {
       return null;
     }
     pendingConnection = null;
-    notBeforeNanos = now + spacing.next().toNanos();
+    notBeforeNanos = now + spacing.nextDelay().toNanos();
     return pound;
   }
 }

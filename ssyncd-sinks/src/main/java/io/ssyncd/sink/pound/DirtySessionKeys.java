@@ -82,7 +82,7 @@ final class DirtySessionKeys {
    * Marks the keys from {@link #drain} as dirty again after a failed write. Null marks all
    * sessions.
    */
-  synchronized void requeue(@Nullable Set<HttpKey> taken) {
+  synchronized void markDirtyAgain(@Nullable Set<HttpKey> taken) {
     if (taken == null) {
       markAllDirty();
     } else {

@@ -71,7 +71,7 @@ public final class PoundEndpoint implements Endpoint {
   private final PoundSource source;
   private final PoundSink sink;
   private final Optional<MaintenanceLink> maintenance;
-  private final UnmappableSessions unmappableSessions;
+  private final UnmappableSessionDetector unmappableSessions;
   private final PoundMonitor monitor;
   private final ReadinessPoller liveness;
   private final ReadinessPoller unmappableScan;
@@ -118,7 +118,7 @@ public final class PoundEndpoint implements Endpoint {
     this.source = new PoundSource(link, worker);
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
     this.sink = new PoundSink(link, tool, maintenance);
-    this.unmappableSessions = new UnmappableSessions(link);
+    this.unmappableSessions = new UnmappableSessionDetector(link);
     sink.setChangeListener(unmappableSessions::onMutationsApplied);
     this.monitor = new PoundMonitor(link);
     this.liveness =
@@ -253,7 +253,7 @@ public final class PoundEndpoint implements Endpoint {
         known == null || !(key instanceof HttpKey http) ? null : known.service(http);
     return service == null
         || service.type() == SessionType.BASIC
-        || key instanceof HttpKey http && BasicAuthCredentials.matches(http.key());
+        || key instanceof HttpKey http && BasicAuthCredentials.looksLikeCredentials(http.key());
   }
 
   @Override
@@ -335,7 +335,7 @@ public final class PoundEndpoint implements Endpoint {
   /**
    * Scans for replicated sessions that this host's Pound would refuse. The return value is always
    * READY and only satisfies the poller's interface. Callers get the scan's result from {@link
-   * UnmappableSessions#readiness}, which takes the current Raft role into account.
+   * UnmappableSessionDetector#readiness}, which takes the current Raft role into account.
    */
   private Readiness scanUnmappableSessions(TableView table) {
     unmappableSessions.scanIfNeeded(table);

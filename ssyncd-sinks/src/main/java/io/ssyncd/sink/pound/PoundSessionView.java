@@ -65,7 +65,7 @@ final class PoundSessionView {
         sent == null || reported != null && reported.lastAccessMs() > sent.lastAccessMs()
             ? reported
             : sent;
-    return held == null ? null : time.withPoundAge(held);
+    return held == null ? null : time.backdateByForwardClockStep(held);
   }
 
   /** Returns the number of sessions in Pound, or 0 before the first dump. */

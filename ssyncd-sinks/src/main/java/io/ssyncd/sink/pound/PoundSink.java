@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Standby sync compares only changed sessions and usually needs no dump; see {@link
  * PoundSessionView}. A promotion does the same, and verifies in the background; see {@link
- * PromotionReadBack}.
+ * PromotionWriteVerifier}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. Pound cannot delete sessions, so those that are
@@ -75,13 +75,13 @@ public final class PoundSink implements SessionSink {
   private final PoundLink link;
   private final Feed feed;
   private final Scope scope;
-  private final Optional<PoundctlReadBack> tool;
+  private final Optional<PoundctlSessionLister> tool;
   private final Optional<MaintenanceLink> maintenance;
   private final DirtySessionKeys changed;
-  private final LostSessions lost;
+  private final LostPoundSessionTracker lost;
   private final PoundSessionView poundSessions;
-  private final SessionWriter writer;
-  private final PromotionReadBack promotionReadBack;
+  private final PoundSessionSender writer;
+  private final PromotionWriteVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
   private final CatchUpDumpScheduler catchUp;
@@ -111,13 +111,16 @@ public final class PoundSink implements SessionSink {
     this.maintenance = maintenance;
     this.link = link;
     this.feed = Feed.farm(link.config().farm());
-    this.tool = tool.map(found -> new PoundctlReadBack(feed, found, link.config().maxSessions()));
+    this.tool =
+        tool.map(found -> new PoundctlSessionLister(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new DirtySessionKeys(link.config().farm());
-    this.lost = new LostSessions(link, changed);
-    this.poundSessions = new PoundSessionView(link.mirror(), link.sent(), link.time());
-    this.promotionReadBack = new PromotionReadBack(link, feed, this::applyDump);
-    this.writer = new SessionWriter(feed, poundSessions, link.time());
+    this.lost = new LostPoundSessionTracker(link, changed);
+    this.poundSessions =
+        new PoundSessionView(
+            link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
+    this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applyDump);
+    this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
     this.catchUp = new CatchUpDumpScheduler(link, writeLock);
     link.whenGone(lost::add);
   }
@@ -160,7 +163,7 @@ public final class PoundSink implements SessionSink {
     if (!order.wants(scope)) {
       return List.of();
     }
-    PoundConnection pound = beginWrite();
+    PoundConnection pound = lockAndGetConnection();
     try {
       return write(order, pound);
     } finally {
@@ -176,7 +179,7 @@ public final class PoundSink implements SessionSink {
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
-    PoundConnection pound = beginWrite();
+    PoundConnection pound = lockAndGetConnection();
     try {
       link.farm().refresh();
       FarmFile.Description description = link.farm().describing(pound.peer());
@@ -200,7 +203,7 @@ public final class PoundSink implements SessionSink {
     }
   }
 
-  private PoundConnection beginWrite() throws IOException, InterruptedException {
+  private PoundConnection lockAndGetConnection() throws IOException, InterruptedException {
     PoundConnection pound = link.connection();
     writeLock.lockInterruptibly();
     return pound;
@@ -233,8 +236,8 @@ public final class PoundSink implements SessionSink {
     } else {
       // Compare all sessions, rather than only the changed ones, if an operator requested the write
       // or if ssyncd has not yet written to this Pound process.
-      long clockErrorMs = link.time().clockOffsetMs();
-      boolean afterClockStep = link.time().needsRewrite();
+      long clockErrorMs = link.timestampConverter().clockOffsetMs();
+      boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
       lost.onWriteStarting(order);
       Set<HttpKey> taken = changed.drain();
@@ -245,16 +248,16 @@ public final class PoundSink implements SessionSink {
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
         if (afterClockStep) {
-          link.time().markRewritten(clockErrorMs);
+          link.timestampConverter().markSessionsRewritten(clockErrorMs);
         }
       } finally {
         if (!done) {
-          changed.requeue(incremental ? taken : null);
+          changed.markDirtyAgain(incremental ? taken : null);
         }
       }
     }
     if (order.routine()) {
-      link.sent().pruneIfDue();
+      link.sessionsSentSinceLastDump().removeExpiredSessionsIfDue();
     }
     if (farm != null) {
       syncDisabledBackends(farm, order, tally);
@@ -447,12 +450,12 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = requireSessionEvents(pound.dumpWithCanary());
+      after = requireSessionEvents(pound.dumpAndCheckEventDelivery());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
           feed + ": " + all + " of " + all + " sessions were sent to Pound, but none was verified";
-      throw SessionWriter.cancellationException(progress, e);
+      throw PoundSessionSender.cancellationException(progress, e);
     }
     applyDump(after);
     // poundctl always lists all sessions, which is too expensive for the frequent writes of standby
@@ -467,7 +470,7 @@ public final class PoundSink implements SessionSink {
 
   /** Checks whether poundctl can currently be run, and updates the warning. */
   void checkPoundctl() {
-    tool.ifPresent(PoundctlReadBack::checkRunnable);
+    tool.ifPresent(PoundctlSessionLister::checkRunnable);
   }
 
   @Override
@@ -488,7 +491,7 @@ public final class PoundSink implements SessionSink {
   @Override
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(link.farm().warnings());
-    tool.flatMap(PoundctlReadBack::warning).ifPresent(all::add);
+    tool.flatMap(PoundctlSessionLister::warning).ifPresent(all::add);
     promotionReadBack.warning().ifPresent(all::add);
     maintenance.flatMap(MaintenanceLink::warning).ifPresent(all::add);
     return all;

@@ -89,7 +89,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
         // One session can be replicated under two keys: one with the service's stable ID, and an
         // older one with the service's position in pound.cfg. Both become the same key in Pound, so
         // keep the more recently used record.
-        toWrite.merge(local.key(), local, PoundWritePlan::newer);
+        toWrite.merge(local.key(), local, PoundWritePlan::moreRecentlyUsedOf);
       }
     }
     tally.unchanged(upToDateCount);
@@ -112,7 +112,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
         && farm.refusal(inPound, nowMs) == null;
   }
 
-  private static HttpSession newer(HttpSession one, HttpSession other) {
+  private static HttpSession moreRecentlyUsedOf(HttpSession one, HttpSession other) {
     return other.lastAccessMs() > one.lastAccessMs() ? other : one;
   }
 

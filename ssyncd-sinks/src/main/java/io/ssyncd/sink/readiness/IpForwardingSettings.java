@@ -26,15 +26,16 @@ public final class IpForwardingSettings {
    * Returns whether the rules send packets of the given IP version to other hosts while forwarding
    * is disabled.
    */
-  public boolean isNeededButDisabled(TableRules rules, Family family) throws IOException {
-    return (family == Family.IPV6 ? rules.dnat6() : rules.dnat4())
+  public boolean isNeededButDisabled(TableRules rules, IpVersion family) throws IOException {
+    return (family == IpVersion.IPV6 ? rules.dnat6() : rules.dnat4())
         && !isEnabled(family)
-        && !areLocal(rules.backends(), family);
+        && !areAllBackendsOnThisHost(rules.backends(), family);
   }
 
-  private static boolean areLocal(Set<InetAddress> backends, Family family) throws IOException {
+  private static boolean areAllBackendsOnThisHost(Set<InetAddress> backends, IpVersion family)
+      throws IOException {
     for (InetAddress backend : backends) {
-      if (backend instanceof Inet6Address == (family == Family.IPV6)
+      if (backend instanceof Inet6Address == (family == IpVersion.IPV6)
           && !backend.isLoopbackAddress()
           && NetworkInterface.getByInetAddress(backend) == null) {
         return false;
@@ -44,14 +45,14 @@ public final class IpForwardingSettings {
   }
 
   /** Returns whether packets of the given IP version are forwarded from at least one interface. */
-  public boolean isEnabled(Family family) throws IOException {
-    Path conf = net.resolve(family == Family.IPV6 ? "ipv6/conf" : "ipv4/conf");
+  public boolean isEnabled(IpVersion family) throws IOException {
+    Path conf = net.resolve(family == IpVersion.IPV6 ? "ipv6/conf" : "ipv4/conf");
     if (isSysctlEnabled(conf.resolve("all/forwarding"))) {
       return true;
     }
     // For IPv6, check the interface's "force_forwarding" setting, because its "forwarding" setting
     // only selects router behaviour.
-    String setting = family == Family.IPV6 ? "force_forwarding" : "forwarding";
+    String setting = family == IpVersion.IPV6 ? "force_forwarding" : "forwarding";
     try (DirectoryStream<Path> interfaces = Files.newDirectoryStream(conf)) {
       for (Path each : interfaces) {
         if (!IGNORED_INTERFACES.contains(String.valueOf(each.getFileName()))
@@ -78,7 +79,7 @@ public final class IpForwardingSettings {
   }
 
   /** The kernel has separate forwarding settings for each IP version. */
-  public enum Family {
+  public enum IpVersion {
     IPV4,
     IPV6
   }

@@ -126,7 +126,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = finishCheck(runCheck(beginCheck()));
+        boolean first = storeResultAndCheckIfFirst(runCheck(beginCheck()));
         // The pause before the next check grows with the CPU time of this check. Ignore the CPU
         // time of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -163,7 +163,7 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /** Stores the result of a check, and returns whether it was the first result. */
-  private synchronized boolean finishCheck(Readiness result) {
+  private synchronized boolean storeResultAndCheckIfFirst(Readiness result) {
     boolean first = reported == null;
     if (first || lastWasProblem || !result.isProblem()) {
       reported = result;

@@ -81,7 +81,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalParts() {
-    return check.optionalParts();
+    return check.presenceOfRoutingFeatures();
   }
 
   @Override

@@ -56,7 +56,7 @@ public final class RecentEndpoints implements EndpointFactory {
         .map(
             why ->
                 List.of(
-                    WarningCatalogue.CONNTRACK_FAILED.with(
+                    WarningCatalogue.CONNTRACK_FAILED.createWarning(
                         "recent.conntrack cannot be run: "
                             + why
                             + ". New clients are detected only by the periodic scan of the"

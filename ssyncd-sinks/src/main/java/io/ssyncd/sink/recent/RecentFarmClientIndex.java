@@ -31,7 +31,7 @@ final class RecentFarmClientIndex {
     Map<String, List<Scope>> farms = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       if (scope.kind() == Kind.RECENT) {
-        farmKeyOf(scope.name())
+        farmKeyFromTableName(scope.name())
             .ifPresent(farm -> farms.computeIfAbsent(farm, f -> new ArrayList<>()).add(scope));
       }
     }
@@ -61,7 +61,7 @@ final class RecentFarmClientIndex {
       return false;
     }
     RecentEntry last =
-        farmKeyOf(entry.key().table())
+        farmKeyFromTableName(entry.key().table())
             .map(farm -> latest.get(new Client(farm, entry.key().address())))
             .orElse(null);
     return last != null
@@ -75,7 +75,7 @@ final class RecentFarmClientIndex {
    */
   OptionalLong lastSeenInOtherTableMs(String table, Bytes address) {
     RecentEntry last =
-        farmKeyOf(table).map(farm -> latest.get(new Client(farm, address))).orElse(null);
+        farmKeyFromTableName(table).map(farm -> latest.get(new Client(farm, address))).orElse(null);
     return last == null || last.key().table().equals(table)
         ? OptionalLong.empty()
         : OptionalLong.of(last.lastSeenMs());
@@ -86,7 +86,7 @@ final class RecentFarmClientIndex {
    * same string for all tables of a farm. Empty if the name does not have the form {@code
    * _FARM_0xMARK...}.
    */
-  static Optional<String> farmKeyOf(String table) {
+  static Optional<String> farmKeyFromTableName(String table) {
     int mark = table.startsWith("_") ? table.lastIndexOf(MARK) : -1;
     if (mark < 1) {
       return Optional.empty();

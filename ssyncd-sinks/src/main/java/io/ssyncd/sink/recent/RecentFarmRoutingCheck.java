@@ -34,7 +34,7 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
     Map<String, Boolean> parts = new HashMap<>();
     parts.put(
         "IPv4 forwarding (net.ipv4.ip_forward)",
-        forwarding.isEnabled(IpForwardingSettings.Family.IPV4));
+        forwarding.isEnabled(IpForwardingSettings.IpVersion.IPV4));
     try {
       NatRules rules = nat.read();
       parts.put("an active DNAT rule in iptables", rules.dnat());

@@ -50,13 +50,13 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * @param confirmed whether the leader kept the entry instead of evicting it, which proves that
    *     the leader's table is larger
    */
-  private record Overflow(SessionRecord entry, long sinceNanos, boolean confirmed) {}
+  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
   private final KernelTables tables;
   private final RecentFarmRoutingCheck routing;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
-  private final Map<Scope, Overflow> overflows = new HashMap<>();
+  private final Map<Scope, EntryBeyondCapacity> overflows = new HashMap<>();
   private Set<String> lastSeen = Set.of();
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
@@ -79,7 +79,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * Returns whether IP forwarding and NAT rules are present, for comparison with the other members.
    * Empty unless this host has the xt_recent tables of a farm. May be called from any thread.
    */
-  Map<String, Boolean> optionalParts() {
+  Map<String, Boolean> presenceOfRoutingFeatures() {
     return optionalParts;
   }
 
@@ -87,7 +87,8 @@ final class RecentReadiness implements ReadinessPoller.Check {
   public Readiness run(TableView table) throws IOException {
     Set<String> present = listTables();
     boolean hasFarm =
-        present.stream().anyMatch(name -> RecentFarmClientIndex.farmKeyOf(name).isPresent());
+        present.stream()
+            .anyMatch(name -> RecentFarmClientIndex.farmKeyFromTableName(name).isPresent());
     optionalParts = hasFarm ? routing.detectRoutingFeatures() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
@@ -154,7 +155,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     Scope scope = Scope.table(name);
     long now = nanoClock.getAsLong();
     long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
-    Overflow last = overflows.get(scope);
+    EntryBeyondCapacity last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
       return last.confirmed();
     }
@@ -171,7 +172,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
       overflows.remove(scope);
       return false;
     }
-    overflows.put(scope, new Overflow(newestExcess.get(), now, keptByLeader));
+    overflows.put(scope, new EntryBeyondCapacity(newestExcess.get(), now, keptByLeader));
     return keptByLeader;
   }
 

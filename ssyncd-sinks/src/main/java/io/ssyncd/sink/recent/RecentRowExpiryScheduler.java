@@ -137,7 +137,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   private void sweepAndReschedule() {
     long began = System.nanoTime();
     try {
-      sweep();
+      removeExpiredRows();
     } catch (InterruptedException e) {
       // The thread is interrupted only when this scheduler is closed, so no further sweep will run.
       Thread.currentThread().interrupt();
@@ -149,7 +149,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /** Removes all rows whose entries have expired. */
-  void sweep() throws InterruptedException {
+  void removeExpiredRows() throws InterruptedException {
     TableView replicatedState = cluster;
     if (replicatedState == null) {
       return;
@@ -161,7 +161,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       if (persistence.isPresent()) {
         table.lock().lockInterruptibly();
         try {
-          sweep(table, persistence.get(), replicatedState);
+          removeExpiredRows(table, persistence.get(), replicatedState);
         } catch (IOException e) {
           failure = failureWarning(table, e);
         } finally {
@@ -183,10 +183,10 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     if (warning == null) {
       log.warn(text);
     }
-    return WarningCatalogue.REMOVAL_FAILED.with(text);
+    return WarningCatalogue.REMOVAL_FAILED.createWarning(text);
   }
 
-  private void sweep(KernelTable table, Duration persistence, TableView replicatedState)
+  private void removeExpiredRows(KernelTable table, Duration persistence, TableView replicatedState)
       throws IOException {
     long until = tables.overUntil(persistence);
     List<RecentAddress> due = new ArrayList<>();
@@ -206,7 +206,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     int removed = 0;
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
       Map<RecentAddress, RecentRow> rows = tables.read(table.name());
-      StockRecentWriter stock = new StockRecentWriter(commands, TablePolicy.Hits.PRESENCE);
+      StockModuleRecentWriter stock =
+          new StockModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE);
       for (RecentAddress address : due) {
         RecentRow row = rows.get(address);
         if (row != null && table.isOwn(row, tables.clock().width())) {

@@ -36,11 +36,11 @@ public final class RecentSection {
       tables = tables.withScratchTable(scratch.get());
     }
     tables = tables.withPolicies(readPolicies(recent.section("policies")));
-    tables = tables.withConntrack(readConntrack(recent));
+    tables = tables.withConntrack(readConntrackSetting(recent));
     return new RecentEndpoints(tables);
   }
 
-  private static Conntrack readConntrack(KindSettings recent) {
+  private static Conntrack readConntrackSetting(KindSettings recent) {
     String word = recent.string("conntrack", "auto");
     switch (word) {
       case "auto":

@@ -75,7 +75,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public List<Warning> warnings() {
-    List<Warning> all = new ArrayList<>(warnings.all(warningChecker::isResolved));
+    List<Warning> all = new ArrayList<>(warnings.all(warningChecker::isWarningResolved));
     Warning late = removals.warning();
     if (late != null) {
       all.add(late);
@@ -85,7 +85,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return warningChecker.isResolved(report);
+    return warningChecker.areReportedProblemsResolved(report);
   }
 
   @Override
@@ -190,7 +190,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     try {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
-      if (!warningChecker.isResolved(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
+      if (!warningChecker.isWarningResolved(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
         String why =
             "The xt_recent module is not loaded, so no entries can be written: "
                 + e.getFile()
@@ -215,10 +215,14 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       // backend's table, which could match first.
       Set<String> farms =
           names.stream()
-              .flatMap(name -> RecentFarmClientIndex.farmKeyOf(name).stream())
+              .flatMap(name -> RecentFarmClientIndex.farmKeyFromTableName(name).stream())
               .collect(Collectors.toSet());
       present.stream()
-          .filter(name -> RecentFarmClientIndex.farmKeyOf(name).filter(farms::contains).isPresent())
+          .filter(
+              name ->
+                  RecentFarmClientIndex.farmKeyFromTableName(name)
+                      .filter(farms::contains)
+                      .isPresent())
           .forEach(names::add);
     }
     if (order.scopes().isEmpty()) {

@@ -119,7 +119,8 @@ final class RecentTableEraser {
       throws IOException {
     int deletedCount = 0;
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
-    StockRecentWriter stock = new StockRecentWriter(commands, TablePolicy.Hits.PRESENCE);
+    StockModuleRecentWriter stock =
+        new StockModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE);
     for (RecentAddress address : addresses) {
       if (rows.containsKey(address)) {
         stock.remove(address);

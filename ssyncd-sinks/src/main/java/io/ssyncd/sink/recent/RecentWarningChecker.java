@@ -28,7 +28,7 @@ final class RecentWarningChecker {
   }
 
   /** Returns whether the cause of the given warning for the given table no longer exists. */
-  boolean isResolved(String code, String table) {
+  boolean isWarningResolved(String code, String table) {
     TableView replicatedState = cluster;
     if (replicatedState == null) {
       return false;
@@ -45,7 +45,7 @@ final class RecentWarningChecker {
   }
 
   /** Returns whether all problems in a write report have since been resolved. */
-  boolean isResolved(ScopeReport report) {
+  boolean areReportedProblemsResolved(ScopeReport report) {
     TableView replicatedState = cluster;
     if (replicatedState == null || report.complete()) {
       return replicatedState != null;

@@ -124,7 +124,7 @@ final class RecentWriteExecutor {
   private ScopeReport write(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = resetIfRecreatedAndCheckAuthoritative(table);
+    boolean authoritative = resetIfRecreatedAndCheckReplicatesDeletions(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -132,7 +132,7 @@ final class RecentWriteExecutor {
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
     }
-    RecentReportNotes notes = new RecentReportNotes(module, table.name(), tally);
+    RecentReportAnnotator notes = new RecentReportAnnotator(module, table.name(), tally);
     JiffiesMoment moment = null;
     try {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
@@ -168,7 +168,7 @@ final class RecentWriteExecutor {
       tally.applied(plan.entriesToWrite().size());
       RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
-      new RecentTableWrite(tables, table, plan, context, removals).run(order.fence(), tally);
+      new RecentTableWriter(tables, table, plan, context, removals).run(order.fence(), tally);
       markAuthoritativeIfLeader(table);
       notes.notePendingRemovals(removals.countPendingRows(table), context.policy());
     }
@@ -180,7 +180,8 @@ final class RecentWriteExecutor {
    * state. That is true only on the leader. As a side effect, discards the table's cached rows if
    * the table was re-created.
    */
-  private boolean resetIfRecreatedAndCheckAuthoritative(KernelTable table) throws IOException {
+  private boolean resetIfRecreatedAndCheckReplicatesDeletions(KernelTable table)
+      throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }
@@ -202,7 +203,7 @@ final class RecentWriteExecutor {
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
         .unchanged(plan.unchangedCount())
-        .removed(plan.evictedExtraRowCount() + plan.obsoleteRows().size())
+        .removed(plan.evictedUnreplicatedRowCount() + plan.obsoleteRows().size())
         .extra(plan.keptUnreplicatedRows().size())
         .refused(
             Reason.EXPIRED,
@@ -211,7 +212,7 @@ final class RecentWriteExecutor {
                 + table)
         .refused(
             Reason.TABLE_FULL,
-            plan.noSpaceCount(),
+            plan.skippedBecauseTableFullCount(),
             "the table is limited to "
                 + capacity
                 + " entries (ip_list_tot); ssyncd keeps the newest entries");

@@ -96,7 +96,7 @@ final class RecentWriteFormatDetector {
       JiffiesMoment moment)
       throws IOException {
     try (TableFiles.Commands commands = tables.files().open(table.name())) {
-      new LegacyRestoreWriter(commands, TablePolicy.Hits.PRESENCE, moment).restore(sample);
+      new LegacyModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE, moment).restore(sample);
     } catch (NoSuchFileException | ClosedChannelException e) {
       throw e;
     } catch (IOException e) {

@@ -68,7 +68,7 @@ final class RecentWritePlan {
    * Returns the up-to-date entries whose kernel rows were written by an earlier run of this daemon
    * and are not cached yet.
    */
-  List<PlannedEntry> entriesFromEarlierRun() {
+  List<PlannedEntry> entriesWrittenBeforeRestart() {
     return adopted;
   }
 
@@ -86,7 +86,7 @@ final class RecentWritePlan {
    * Returns how many of the obsolete rows are removed because their entries are no longer in the
    * replicated state.
    */
-  long deletedRowCount() {
+  long rowsDeletedInClusterCount() {
     return deletedRowCount;
   }
 
@@ -104,7 +104,7 @@ final class RecentWritePlan {
    * Returns the number of entries that are not written because another table of the farm has a
    * newer entry for the client.
    */
-  long movedClientCount() {
+  long skippedBecauseClientMovedCount() {
     return movedClientCount;
   }
 
@@ -112,19 +112,19 @@ final class RecentWritePlan {
    * Returns the number of entries that are skipped because they were just deleted from this
    * leader's kernel table. They stay in the replicated state until the deletion is committed.
    */
-  long deletedLocallyCount() {
+  long skippedBecauseDeletedLocallyCount() {
     return deletedLocallyCount;
   }
 
   /** Returns the number of entries that do not fit into the table. */
-  long noSpaceCount() {
+  long skippedBecauseTableFullCount() {
     return noSpaceCount;
   }
 
   /**
    * Returns the number of rows that are not in the replicated state and are evicted to make space.
    */
-  long evictedExtraRowCount() {
+  long evictedUnreplicatedRowCount() {
     return removed;
   }
 
@@ -170,7 +170,7 @@ final class RecentWritePlan {
      * Returns whether ssyncd wrote the xt_recent row before its last restart. Such a row is unknown
      * to this process and has an IP TTL of 0, which a row created by a packet never has.
      */
-    boolean isFromEarlierRun(RecentRow row) {
+    boolean wasWrittenBeforeRestart(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
     }
 
@@ -191,7 +191,7 @@ final class RecentWritePlan {
      * Returns whether the client has used another backend since this row was last refreshed. The
      * row would send the client to the wrong backend after a failover.
      */
-    boolean isSuperseded(RecentRow row) {
+    boolean hasClientMovedToAnotherBackend(RecentRow row) {
       OptionalLong elsewhere = seenElsewhereMs.apply(row.address());
       return moment != null
           && elsewhere.isPresent()
@@ -203,7 +203,7 @@ final class RecentWritePlan {
      * refreshed it.
      */
     boolean isWrittenByThisMember(RecentRow row) {
-      return own.test(row) || isFromEarlierRun(row);
+      return own.test(row) || wasWrittenBeforeRestart(row);
     }
   }
 
@@ -212,7 +212,7 @@ final class RecentWritePlan {
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
     RecentWritePlan plan = new RecentWritePlan();
     Map<RecentAddress, RecentRow> unknown = new HashMap<>(rows);
-    List<Candidate> candidates = new ArrayList<>();
+    List<TableSlotCandidate> candidates = new ArrayList<>();
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       RecentRow row = unknown.remove(address);
@@ -221,7 +221,7 @@ final class RecentWritePlan {
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
           || context.wasDeletedAfterLastUse(row)
-          || context.isSuperseded(row)) {
+          || context.hasClientMovedToAnotherBackend(row)) {
         // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
         // the client has not returned, or the client has moved to another backend.
         plan.stale.add(row.address());
@@ -229,7 +229,8 @@ final class RecentWritePlan {
         continue;
       }
       candidates.add(
-          new Candidate(lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
+          new TableSlotCandidate(
+              lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
     }
     plan.applyCapacityLimit(candidates, context);
     return plan;
@@ -248,7 +249,7 @@ final class RecentWritePlan {
   }
 
   /** An entry or an existing row that competes for space in the table. */
-  private record Candidate(
+  private record TableSlotCandidate(
       long seenMs,
       RecentAddress address,
       @Nullable RecentRow row,
@@ -260,11 +261,11 @@ final class RecentWritePlan {
       RecentAddress address,
       @Nullable RecentRow row,
       PlanContext context,
-      List<Candidate> candidates) {
+      List<TableSlotCandidate> candidates) {
     RowStatus status = classify(entry, row, context);
     if (status == RowStatus.SKIPPED
         && row != null
-        && (context.isWrittenByThisMember(row) || context.isSuperseded(row))) {
+        && (context.isWrittenByThisMember(row) || context.hasClientMovedToAnotherBackend(row))) {
       stale.add(address);
       return;
     }
@@ -273,7 +274,7 @@ final class RecentWritePlan {
     }
     long seen =
         row == null ? entry.lastSeenMs() : Math.max(entry.lastSeenMs(), lastSeenMs(row, context));
-    candidates.add(new Candidate(seen, address, row, entry, status));
+    candidates.add(new TableSlotCandidate(seen, address, row, entry, status));
   }
 
   private RowStatus classify(RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
@@ -340,11 +341,11 @@ final class RecentWritePlan {
    * Keeps the most recently seen candidates that fit into the table, and sorts the writes oldest
    * first.
    */
-  private void applyCapacityLimit(List<Candidate> candidates, PlanContext context) {
-    candidates.sort(Comparator.comparingLong(Candidate::seenMs));
+  private void applyCapacityLimit(List<TableSlotCandidate> candidates, PlanContext context) {
+    candidates.sort(Comparator.comparingLong(TableSlotCandidate::seenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
-      Candidate candidate = candidates.get(i);
+      TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
         evictOrRefuse(candidate);
       } else {
@@ -354,7 +355,7 @@ final class RecentWritePlan {
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void evictOrRefuse(Candidate candidate) {
+  private void evictOrRefuse(TableSlotCandidate candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {
@@ -365,7 +366,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void keepCandidate(Candidate candidate, PlanContext context) {
+  private void keepCandidate(TableSlotCandidate candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());
@@ -375,9 +376,9 @@ final class RecentWritePlan {
         if (entry != null
             && row != null
             && context.command() == RecentWriteFormat.STOCK
-            && context.isFromEarlierRun(row)) {
+            && context.wasWrittenBeforeRestart(row)) {
           adopted.add(new PlannedEntry(entry, candidate.address(), row));
-        } else if (row != null && !context.isFromEarlierRun(row)) {
+        } else if (row != null && !context.wasWrittenBeforeRestart(row)) {
           inPlace.add(row);
         }
       }

@@ -35,7 +35,7 @@ class NftEndpointsTest {
   }
 
   @Test
-  void keyIdentityIncludesEveryAddressInTheKey() {
+  void describesBothAddressesWhenMapKeyContainsTwoAddresses() {
     Fields identity = kind.identityOf(record(FieldTypes.NONE, Bytes.EMPTY, 0).key());
     assertThat(identity)
         .isEqualTo(

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
  */
 class NftSinkTest extends NftSinkFixture {
   @Test
-  void writesMissingOrOlderElementsWithRemainingTimeout() throws Exception {
+  void writesElementWithRemainingTimeoutIfKernelCopyIsMissingOrOlder() throws Exception {
     replicateElement("10.0.0.1", 0x200, 97_000);
     replicateElement("10.0.0.2", 0x201, 97_000);
     replicateElement("10.0.0.3", 0x200, 97_000);
@@ -58,7 +58,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void removesElementsDeletedFromClusterAndKeepsUnknownOnes() throws Exception {
+  void removesElementsDeletedFromClusterButKeepsLocalOnlyElements() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     putInKernel("10.0.0.1", 0x200, 60_000);
     putInKernel("10.0.0.2", 0x200, 60_000);
@@ -93,7 +93,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void doesNotRestoreElementDeletedLocallyDuringIngest() throws Exception {
+  void leaderDoesNotRestoreElementThatWasDeletedFromItsKernel() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     seen.add(address("10.0.0.1"));
     ScopeReport report = write();
@@ -159,7 +159,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void correctsExpiryAfterSlowWriteUnlessPacketRefreshedElement() throws Exception {
+  void correctsExpiryTimeOfIdleElementsWhenKernelWriteWasSlow() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     replicateElement("10.0.0.2", 0x200, 60_000);
     kernel.nextWriteDelayMs = 200;
@@ -178,15 +178,15 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void fencingStopsWriteBetweenChunks() throws Exception {
-    for (int i = 0; i < 3 * ElementWriter.CHUNK_SIZE; i++) {
+  void stopsWritingBetweenChunksWhenWritePermissionIsRevoked() throws Exception {
+    for (int i = 0; i < 3 * NftElementWriter.CHUNK_SIZE; i++) {
       replicateElement("10.0." + i / 250 + "." + i % 250, 0x200, 60_000);
     }
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(false, () -> chunks.incrementAndGet() < 3))
         .isInstanceOf(FencedException.class)
         .hasMessageContainingAll(" 1000 ", CLIENTS);
-    assertThat(kernel.liveElements(CLIENTS)).hasSize(2 * ElementWriter.CHUNK_SIZE);
+    assertThat(kernel.liveElements(CLIENTS)).hasSize(2 * NftElementWriter.CHUNK_SIZE);
   }
 
   @Test
@@ -231,7 +231,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void reportsRecreatedMapOnce() throws Exception {
+  void reportsMapAsEmptiedOnlyOnceWhenMapIsRecreated() throws Exception {
     replicateElement("10.0.0.1", 0x200, 60_000);
     write();
     kernel.add(shape(CLIENTS, "2", FieldType.IPV4_ADDR, 0));

@@ -147,7 +147,7 @@ class RealMapsTest {
       assertThat(here.data()).isEqualTo(wanted.data());
       maxExpiryErrorMs = Math.max(maxExpiryErrorMs, Math.abs(here.endMs() - wanted.endMs()));
     }
-    assertThat(maxExpiryErrorMs).isLessThanOrEqualTo(ElementWriter.EXPIRY_TOLERANCE_MS);
+    assertThat(maxExpiryErrorMs).isLessThanOrEqualTo(NftElementWriter.EXPIRY_TOLERANCE_MS);
     System.out.println("ends are off by " + maxExpiryErrorMs + " ms at most");
     ScopeReport again = write(map);
     assertThat(again.unchanged()).isEqualTo(10_000);
@@ -219,7 +219,7 @@ class RealMapsTest {
     for (Element each : kernel.get(map, replicated.stream().map(Element::key).toList())) {
       inKernel.put(each.key(), each);
     }
-    long expiredBeforeMs = System.currentTimeMillis() + ElementWriter.EXPIRY_TOLERANCE_MS;
+    long expiredBeforeMs = System.currentTimeMillis() + NftElementWriter.EXPIRY_TOLERANCE_MS;
     long shortened =
         seen.entrySet().stream()
             .filter(each -> each.getValue() > expiredBeforeMs)
@@ -247,7 +247,7 @@ class RealMapsTest {
   }
 
   @Test
-  void elementExpiringDuringWriteIsNotAMismatch() throws Exception {
+  void reportsNoMismatchWhenElementExpiresDuringWrite() throws Exception {
     MapShape map =
         createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
     for (int i = 0; i < 20_000; i++) {
@@ -259,16 +259,16 @@ class RealMapsTest {
   }
 
   @Test
-  void fencingStopsWriteBetweenChunks() throws Exception {
+  void stopsWritingBetweenChunksWhenWritePermissionIsRevoked() throws Exception {
     MapShape map =
         createMap("clients", "type ipv4_addr : mark; flags dynamic,timeout; timeout 2m;");
-    for (int i = 0; i < 3 * ElementWriter.CHUNK_SIZE; i++) {
+    for (int i = 0; i < 3 * NftElementWriter.CHUNK_SIZE; i++) {
       replicateElement(map, i, 0x200, 0);
     }
     AtomicInteger chunks = new AtomicInteger();
     assertThatThrownBy(() -> write(map, () -> chunks.incrementAndGet() < 2))
         .isInstanceOf(FencedException.class);
-    assertThat(kernelElements(map)).hasSize(ElementWriter.CHUNK_SIZE);
+    assertThat(kernelElements(map)).hasSize(NftElementWriter.CHUNK_SIZE);
   }
 
   @Test

@@ -100,7 +100,7 @@ class RecentToNftConverterTest extends NftSinkFixture {
   }
 
   @Test
-  void writeRequestForRecentTableWritesItsMigrationMaps() throws Exception {
+  void writesXtRecentEntriesToNftMapsWhenTableIsMigratedToNftables() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
     assertThat(sink.convertsRecordsFrom(Scope.table(A))).isTrue();
     assertThat(sink.convertsRecordsFrom(Scope.table("bans"))).isFalse();

@@ -23,7 +23,9 @@ import org.junit.jupiter.api.Test;
  */
 class UnnamedRefusalTest extends NftSinkFixture {
   private final List<Element> wanted =
-      IntStream.range(0, 2 * ElementWriter.CHUNK_SIZE).mapToObj(i -> element(i, 60_000)).toList();
+      IntStream.range(0, 2 * NftElementWriter.CHUNK_SIZE)
+          .mapToObj(i -> element(i, 60_000))
+          .toList();
 
   @BeforeEach
   void useAnOldKernel() {
@@ -35,16 +37,16 @@ class UnnamedRefusalTest extends NftSinkFixture {
     return new Element(key, mark(0x200), TIMEOUT_MS, now + remainingMs);
   }
 
-  private ElementWriter writer(Map<Bytes, Element> believedPresent) {
-    return new ElementWriter(kernel, clients, Fence.NONE, new HashMap<>(believedPresent));
+  private NftElementWriter writer(Map<Bytes, Element> believedPresent) {
+    return new NftElementWriter(kernel, clients, Fence.NONE, new HashMap<>(believedPresent));
   }
 
   @Test
-  void writeKeepsElementAddedByPacketAndReplacesExpiredElement() throws Exception {
+  void writeSucceedsWhenKernelAddedOrExpiredElementsSinceLastRead() throws Exception {
     Element fromPacket = element(7, TIMEOUT_MS);
     kernel.liveElements(CLIENTS).put(fromPacket.key(), fromPacket);
     Element expired = element(600, 1_000);
-    ElementWriter writer = writer(Map.of(expired.key(), expired));
+    NftElementWriter writer = writer(Map.of(expired.key(), expired));
 
     writer.put(wanted, false);
 
@@ -57,21 +59,21 @@ class UnnamedRefusalTest extends NftSinkFixture {
   void fillsAMapToItsSizeWithFewTransactions() throws Exception {
     clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 137);
     kernel.add(clients);
-    ElementWriter writer = writer(Map.of());
+    NftElementWriter writer = writer(Map.of());
 
     writer.put(wanted, false);
 
     assertThat(kernel.liveElements(CLIENTS).values())
         .containsExactlyElementsOf(wanted.subList(0, 137));
-    assertThat(writer.noSpaceCount()).isEqualTo(wanted.size() - 137);
+    assertThat(writer.skippedBecauseMapFullCount()).isEqualTo(wanted.size() - 137);
     assertThat(writer.failureReasonsByElement()).isEmpty();
     assertThat(kernel.writes).hasSizeLessThan(20);
   }
 
   @Test
-  void isolatesAnInvalidElement() throws Exception {
+  void writesRemainingElementsWhenKernelRejectsOneElement() throws Exception {
     kernel.invalid = wanted.get(321)::equals;
-    ElementWriter writer = writer(Map.of());
+    NftElementWriter writer = writer(Map.of());
 
     writer.put(wanted, false);
 

@@ -158,7 +158,7 @@ class BackupListenerTest {
       cluster.apply(new Mutation.ClearScope(Scope.farm("f1")));
       applyCommand(new Entry.Operation.Clear(Kind.RECENT, null));
       until(() -> backup.sessions().isEmpty() && backup.recentEntries().isEmpty());
-      assertThat(backup.clearCount()).isEqualTo(1);
+      assertThat(backup.receivedClearFrameCount()).isEqualTo(1);
     }
     until(() -> listener.figures().connected() == 0);
   }
@@ -249,7 +249,7 @@ class BackupListenerTest {
   }
 
   @Test
-  void sendsLabelledSessionsByPosition() {
+  void convertsStableServiceIdsToConfigPositionsForLegacyBackup() {
     put(labelledSession(0xaaaa_0003L, "a", 1));
     put(labelledSession(0xaaaa_0007L, "b", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
@@ -269,7 +269,7 @@ class BackupListenerTest {
    * (label), and then deletes the record keyed by the service's position.
    */
   @Test
-  void legacyBackupKeepsSessionWhenItIsConvertedToLabels() {
+  void legacyBackupKeepsSessionWhenLeaderMigratesSessionToStableIds() {
     put(session(3, "a", 1));
     put(session(3, "b", 1));
     put(labelledSession(0xaaaa_0003L, "b", 5));
@@ -293,7 +293,7 @@ class BackupListenerTest {
    * are still unknown.
    */
   @Test
-  void sendsLabelledSessionsOncePositionsAreKnown() {
+  void delaysSessionsForLegacyBackupUntilServiceOrderInPoundConfigIsKnown() {
     positionMapping.known = false;
     put(labelledSession(0xaaaa_0003L, "a", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
@@ -314,7 +314,7 @@ class BackupListenerTest {
         LegacyBackupSimulator good = new LegacyBackupSimulator(HOST, port)) {
       put(session(0, "k", 1));
       until(() -> slow.sessions().size() == 1 && good.sessions().size() == 1);
-      slow.stall();
+      slow.stopReading();
       for (int i = 0; !listener.figures().dropped().containsKey("too-slow") && i < 3_000_000; i++) {
         put(session(0, LONG_KEY + i % 100, i));
         if (i % 1000 == 0) {
@@ -357,7 +357,7 @@ class BackupListenerTest {
     }
 
     void sendHandshake() {
-      send(ProtocolCaptures.bytes("50"));
+      send(ProtocolCaptures.readCapture("50"));
     }
 
     void send(byte[] bytes) {
@@ -385,7 +385,7 @@ class BackupListenerTest {
       until(() -> listener.figures().connected() == 0);
     }
     try (NonReadingBackup hostile = new NonReadingBackup()) {
-      hostile.send(ProtocolCaptures.bytes("51"));
+      hostile.send(ProtocolCaptures.readCapture("51"));
       until(() -> listener.figures().dropped().containsKey("no-backup"));
     }
     listener.close();

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 class LegacyBackupConnectionTest {
-  private static final byte[] HELLO = ProtocolCaptures.bytes("50");
+  private static final byte[] HELLO = ProtocolCaptures.readCapture("50");
 
   /**
    * Regression test: after the initial full transfer, further data from the backup must not
@@ -27,7 +27,7 @@ class LegacyBackupConnectionTest {
    */
   @Test
   @Timeout(60)
-  void handshakeTimeoutIsNotReappliedWhenBackupSendsMoreData() throws InterruptedException {
+  void readTimeoutStaysDisabledWhenBackupSendsDataAfterHandshake() throws InterruptedException {
     ScriptedSocket socket = new ScriptedSocket(HELLO, new byte[] {HELLO[0]});
     LegacyBackupConnection link =
         new LegacyBackupConnection(

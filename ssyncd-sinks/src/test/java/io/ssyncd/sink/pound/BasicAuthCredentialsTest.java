@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class BasicAuthCredentialsTest {
   private static boolean isCredentials(String key) {
-    return BasicAuthCredentials.matches(Bytes.utf8(key));
+    return BasicAuthCredentials.looksLikeCredentials(Bytes.utf8(key));
   }
 
   @ParameterizedTest

@@ -39,7 +39,7 @@ class LabelledSessionsTest extends PoundFixture {
     write(farm);
     return closeAfterTest(
         PoundSimulator.start(
-            farm, directory, new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
+            farm, directory, new PoundSimulator.SimulatorOptions(Duration.ZERO, nowS::get, 1)));
   }
 
   private static Farm reversed(Farm farm) {
@@ -80,7 +80,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void mapsLabelledSessionsToReorderedServicesAndBackends() throws Exception {
+  void sessionsKeepServiceAndBackendWhenPoundConfigIsReordered() throws Exception {
     Farm farm = farmWithNamedServices();
     PoundSimulator one = pound(farm);
     intake.readsLabels = true;
@@ -131,7 +131,7 @@ class LabelledSessionsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void writesNewerRecordWhenSessionHasBothLabelAndPositionKeys() throws Exception {
+  void writesNewerRecordWhenSessionIsStoredByBothStableIdAndConfigPosition() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.add(0, 0, key("anna"), 1);
@@ -156,7 +156,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void replicatesRefreshesAndDeletionsOfLabelledSessions() throws Exception {
+  void replicatesUpdatesAndDeletionsOfSessionsThatUseStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
@@ -176,7 +176,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void convertsPositionsToLabelsOnceAllMembersSupportLabels() throws Exception {
+  void migratesSessionsToStableIdsWhenAllMembersSupportStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
@@ -193,7 +193,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void convertsBetweenPositionsAndLabelsInBothDirections() throws Exception {
+  void convertsSessionsBetweenConfigPositionsAndStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
@@ -212,7 +212,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void labelConversionKeepsNewerLocalSession() throws Exception {
+  void newerLocalSessionSurvivesMigrationToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
@@ -229,7 +229,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void labelConversionKeepsDeletionDelayed() throws Exception {
+  void delayedDeletionKeepsWaitingWhenSessionsMigrateToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     PoundEndpoint endpoint = startIngest();
     pound.add(0, 0, key("anna"), 1);
@@ -249,7 +249,7 @@ class LabelledSessionsTest extends PoundFixture {
   }
 
   @Test
-  void labelConversionKeepsUncommittedRefresh() throws Exception {
+  void uncommittedLastAccessUpdateSurvivesMigrationToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.add(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));

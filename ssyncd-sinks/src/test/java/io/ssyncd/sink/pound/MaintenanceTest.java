@@ -122,14 +122,14 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void leavesPoundUnchangedWithoutMaintenanceStateFromLeader() throws Exception {
+  void leavesPoundUnchangedUntilLeaderSendsListOfDisabledServices() throws Exception {
     startPound();
     write(endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>")));
     assertThat(recordedPoundctlCommands()).isEmpty();
   }
 
   @Test
-  void keepsMaintenanceStateWhenPoundctlFailsDuringWrite() throws Exception {
+  void keepsListOfDisabledServicesWhenPoundctlFailsDuringWrite() throws Exception {
     startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     write(leader);
@@ -168,7 +168,7 @@ class MaintenanceTest extends PoundFixture {
   }
 
   @Test
-  void followerRetriesFailedPoundctl() throws Exception {
+  void followerClearsWarningWhenPoundctlRetrySucceeds() throws Exception {
     startPound();
     PoundLink link = endpoint("no list\n").link();
     PoundctlTool tool =

@@ -113,7 +113,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void smallForwardClockStepDoesNotDiscardDeletion() throws Exception {
+  void replicatesSessionDeletionAfterSmallForwardClockStep() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.request(0, 0, key("a"));
@@ -128,7 +128,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void backwardClockStepDoesNotAgeActiveSessions() throws Exception {
+  void replicatesCorrectLastAccessTimeAfterClockStepsBackward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("a"));
@@ -160,7 +160,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void sessionsExpiredByClockStepStayReplicatedWhileOthersAreActive() throws Exception {
+  void clusterKeepsIdleSessionWhenClockStepMakesBusyPoundExpireItEarly() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.request(0, 0, key("idle"));
@@ -177,7 +177,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void forwardClockStepRewritesLeadersPoundBeforeItExpiresSessions() throws Exception {
+  void leaderRewritesSessionsToPoundWhenClockStepsForward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     pound.request(0, 0, key("a"));
@@ -219,7 +219,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void clockStepBelowQuarterOfShortestTtlTriggersNoRewrite() throws Exception {
+  void rewritesSessionsOnlyIfClockStepExceedsQuarterOfShortestTtl() throws Exception {
     startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     write(endpoint);

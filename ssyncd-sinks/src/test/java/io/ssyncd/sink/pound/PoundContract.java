@@ -169,15 +169,15 @@ abstract class PoundContract {
 
   @Test
   void replicatesExistingSessionsAndLaterEvents() throws Exception {
-    pound.add(0, 0, key("before"), 1);
+    pound.addSession(0, 0, key("before"), 1);
     startIngestingEndpoint();
     awaitWithTimeout().until(() -> table.size() == 1);
-    pound.add(0, 1, key("other-service"), 0);
-    pound.request(1, 0, key("by-http"));
+    pound.addSession(0, 1, key("other-service"), 0);
+    pound.sendClientRequest(1, 0, key("by-http"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(((HttpSession) table.get(httpKey(0, 0, "before"))).backend()).isEqualTo(1);
-    pound.delete(0, 0, key("before"));
-    pound.add(0, 0, key("stays"), 0);
+    pound.deleteSession(0, 0, key("before"));
+    pound.addSession(0, 0, key("stays"), 0);
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "before")) == null || table.size() == 4);
   }
 
@@ -283,7 +283,7 @@ abstract class PoundContract {
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
     endpoint.source().start(intake);
-    pound.request(0, 0, key("after"));
+    pound.sendClientRequest(0, 0, key("after"));
     awaitWithTimeout().until(() -> table.size() == 1_001);
     assertThat(intake.deletes).hasValue(0);
     assertThat(intake.replacements).hasValue(1);
@@ -291,7 +291,7 @@ abstract class PoundContract {
 
   @Test
   void countsOnlyClientRequestsAsTraffic() throws Exception {
-    pound.add(0, 0, key("before"), 1);
+    pound.addSession(0, 0, key("before"), 1);
     PoundEndpoint endpoint = endpoint();
     replicateSessions(200);
     assertThat(write(endpoint).applied()).isEqualTo(200);
@@ -300,8 +300,8 @@ abstract class PoundContract {
             httpKey(0, 0, "k0"), 1, Bytes.utf8("127.0.0.1"), System.currentTimeMillis() + 2000));
     assertThat(write(endpoint).complete()).isTrue();
     assertThat(endpoint.source().traffic()).isZero();
-    pound.delete(0, 0, key("k0"));
-    pound.request(1, 0, key("by-http"));
+    pound.deleteSession(0, 0, key("k0"));
+    pound.sendClientRequest(1, 0, key("by-http"));
     awaitWithTimeout().until(() -> endpoint.source().traffic() == 1);
   }
 
@@ -386,7 +386,7 @@ abstract class PoundContract {
     SocketChannel.open(UnixDomainSocketAddress.of(pound.socket())).close();
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     awaitWithTimeout().until(() -> endpoint.link().status().live());
-    pound.request(0, 0, key("heard"));
+    pound.sendClientRequest(0, 0, key("heard"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     awaitImpact(endpoint, Readiness.Impact.NONE);
     assertThat(endpoint.link().status().connections()).isEqualTo(2);
@@ -409,11 +409,11 @@ abstract class PoundContract {
   @Test
   void stillReceivesEventsAfterManyCleanReconnects() throws Exception {
     for (int round = 0; round < 10; round++) {
-      pound.add(0, 0, key("round" + round), 0);
+      pound.addSession(0, 0, key("round" + round), 0);
       endpoint().close();
     }
     startIngestingEndpoint();
-    pound.request(0, 0, key("heard"));
+    pound.sendClientRequest(0, 0, key("heard"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
     assertThat(table.size()).isEqualTo(11);
   }

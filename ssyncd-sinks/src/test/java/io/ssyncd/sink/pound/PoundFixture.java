@@ -93,7 +93,7 @@ abstract class PoundFixture {
         PoundSimulator.start(
             Farm.ofSpec(FARM, SPEC),
             directory,
-            new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
+            new PoundSimulator.SimulatorOptions(Duration.ZERO, nowS::get, 1)));
   }
 
   PoundLinkConfig config() {

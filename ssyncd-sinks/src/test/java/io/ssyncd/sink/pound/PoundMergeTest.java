@@ -93,12 +93,12 @@ class PoundMergeTest {
   }
 
   private void addSession(String member, String key, int backend) throws IOException {
-    pounds.get(member).add(0, 0, key.getBytes(ISO_8859_1), backend);
+    pounds.get(member).addSession(0, 0, key.getBytes(ISO_8859_1), backend);
   }
 
   private void sendClientRequests(String member, String prefix, int count) throws IOException {
     for (int i = 0; i < count; i++) {
-      pounds.get(member).request(0, 0, (prefix + i).getBytes(ISO_8859_1));
+      pounds.get(member).sendClientRequest(0, 0, (prefix + i).getBytes(ISO_8859_1));
     }
   }
 
@@ -177,7 +177,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void keepsReplicatedBackendWhenFollowerWithoutSessionRebalancesClient() throws Exception {
+  void leaderKeepsClientsBackendWhenUnsyncedFollowerPicksAnotherBackend() throws Exception {
     start(false, Adopt.NEWER);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
@@ -192,7 +192,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void newerBackendWinsWhenFollowerAlreadyHadTheSession() throws Exception {
+  void leaderAcceptsNewBackendWhenFollowerMovesAlreadySyncedSession() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));
@@ -216,8 +216,8 @@ class PoundMergeTest {
         () ->
             backendsInPound("b").keySet().containsAll(replicatedBackends("b").keySet())
                 && replicatedBackends("b").size() == 3);
-    pounds.get("b").delete(0, 0, "deleted-on-follower".getBytes(ISO_8859_1));
-    pounds.get("a").delete(0, 0, "deleted-on-leader".getBytes(ISO_8859_1));
+    pounds.get("b").deleteSession(0, 0, "deleted-on-follower".getBytes(ISO_8859_1));
+    pounds.get("a").deleteSession(0, 0, "deleted-on-leader".getBytes(ISO_8859_1));
     until(
         "the deletion is replicated",
         () -> !replicatedBackends("b").containsKey("deleted-on-leader"));

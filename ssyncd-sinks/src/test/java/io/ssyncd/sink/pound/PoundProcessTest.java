@@ -52,7 +52,7 @@ class PoundProcessTest extends PoundFixture {
   }
 
   @Test
-  void rewritesPoundRestartedBetweenWriteAndIngestStart() throws Exception {
+  void requestsSessionRestoreWhenPoundRestartsJustBeforeReplicationStarts() throws Exception {
     SimulatedPoundProcess first = startPoundProcess();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 
 class PoundSinkTest extends PoundFixture {
   @Test
-  void writesTenThousandSessionsExactlyAndReportsAll() throws Exception {
+  void writesTenThousandSessionsAndReportsAllAsApplied() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -121,7 +121,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void promotionWritesOnlyChangesAndVerifiesAfterwards() throws Exception {
+  void newLeaderWritesOnlyChangedSessionsAndThenRequestsDumpFromPound() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -341,7 +341,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void usesRunningConfigAndReportsSessionsThatNewConfigWouldRefuse() throws Exception {
+  void writesSessionsButWarnsWhenEditedPoundConfigRemovesTheirBackend() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -387,7 +387,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void fencingStopsWriteAndReportsProgress() throws Exception {
+  void stopsWritingAndReportsProgressWhenWritePermissionIsRevoked() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

@@ -45,7 +45,7 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound =
         closeAfterTest(
             PoundSimulator.start(
-                farm, directory, new PoundSimulator.Options(Duration.ZERO, nowS::get, 1)));
+                farm, directory, new PoundSimulator.SimulatorOptions(Duration.ZERO, nowS::get, 1)));
     pound.generateTraffic(10, "before");
     PoundEndpoint endpoint = startIngest();
     awaitReplicated(pound);
@@ -57,7 +57,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void sessionOfSecondServiceDoesNotDeleteOtherServicesSessions() throws Exception {
+  void keepsSessionsOfFirstServiceWhenSecondServiceGetsASession() throws Exception {
     PoundSimulator pound = startPound();
     startIngest();
     for (int i = 0; i < 30; i++) {
@@ -87,7 +87,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void throttlesRefreshesToOnePerTwentiethOfTtl() throws Exception {
+  void replicatesLastAccessTimeAtMostTwentyTimesPerTtl() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey key = httpKey(0, 0, "a");
@@ -216,7 +216,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void expiresOrphanedSessionAfterTtlPlusGracePeriod() throws Exception {
+  void deletesSessionUnknownToPoundAfterTtlPlusGracePeriod() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     pound.request(0, 0, key("used"));
@@ -290,7 +290,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void doesNotResurrectDeletedSessionsWhenDumpCannotProveTheirAbsence() throws Exception {
+  void deletedSessionsStayDeletedWhenPoundDumpMayBeIncomplete() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     for (int i = 0; i < 50; i++) {
       pound.put(session(0, 0, 0, "gone" + i, 5));
@@ -473,7 +473,7 @@ class PoundSourceTest extends PoundFixture {
    * only when its client returns.
    */
   @Test
-  void doesNotAdoptPurgedSessionsUntilTheyAreUsed() throws Exception {
+  void replicatesPurgedSessionAgainOnlyWhenItsClientReturns() throws Exception {
     PoundSimulator pound = startPound();
     pound.add(0, 0, key("purged"), 0);
     pound.add(0, 0, key("used since"), 0);
@@ -493,7 +493,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void doesNotThrottleFirstRefreshOfPurgedSession() throws Exception {
+  void replicatesPurgedSessionImmediatelyWhenItsClientReturns() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey purged = httpKey(0, 0, "purged");
@@ -510,7 +510,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void adoptsUnknownOrNewerLocalSessionsByDefault() throws Exception {
+  void replicatesExistingPoundSessionsByDefaultIfClusterCopyIsMissingOrOlder() throws Exception {
     PoundSimulator pound = startPound();
     pound.add(0, 0, key("unknown"), 0);
     pound.add(0, 0, key("newer"), 1);

@@ -66,7 +66,7 @@ class RecentMergeTest {
   }
 
   @Test
-  void mergesFollowerRowsFromPacketsButNotSsyncdWritesOrLocalDeletions() throws Exception {
+  void followerForwardsOnlyRowsCreatedByClientPacketsToLeader() throws Exception {
     hosts.get("a").sendPackets(CLIENTS.get(0), 1);
     until("c has the first client", () -> hasKernelRow("c", CLIENTS.get(0)));
     cluster.electWithoutVip("b");

@@ -94,7 +94,8 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void staysReadyWhenLeaderAlsoEvictsEntriesFromItsFullTable() throws IOException {
+  void staysReadyWhenReplicatedEntriesExceedTableSizeOnlyUntilLeaderEvictsThem()
+      throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.
@@ -108,20 +109,20 @@ class RecentReadinessTest extends RecentSinkFixture {
   }
 
   @Test
-  void reportsIpForwardingOnlyOnHostWithFarmTables() throws IOException {
+  void reportsIpForwardingStatusOnlyIfHostHasXtRecentTableOfAFarm() throws IOException {
     String part = "IPv4 forwarding (net.ipv4.ip_forward)";
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).as("T is not the table of a farm").isEmpty();
+    assertThat(check.presenceOfRoutingFeatures()).as("T is not the table of a farm").isEmpty();
 
     kernel.createTable("_web_0x200_sessions");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).containsEntry(part, false);
+    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.optionalParts()).containsEntry(part, true);
+    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, true);
     check.close();
   }
 }

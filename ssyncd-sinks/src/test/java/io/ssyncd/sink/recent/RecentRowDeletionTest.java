@@ -22,8 +22,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void removesRestoredRowOfDeletedEntryUnlessPacketRefreshedIt(RecentWriteFormat command)
-      throws Exception {
+  void removesIdleKernelRowWhenClusterDeletesItsEntry(RecentWriteFormat command) throws Exception {
     setUpKernel(command, List.of());
     RecentEntry gone = replicateEntry("T", v4(1), 5000);
     RecentEntry seenHere = replicateEntry("T", v4(2), 5000);
@@ -52,7 +51,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void rewritesRestoredRowWithTooNewTimestampUnlessPacketRefreshedIt(RecentWriteFormat command)
+  void rewritesIdleKernelRowWhenReplicatedTimestampMovesBack(RecentWriteFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
@@ -129,7 +128,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   }
 
   @Test
-  void rowsUnknownToTheClusterStay() throws Exception {
+  void keepsKernelRowsThatWereNeverReplicated() throws Exception {
     kernel.simulatePacket("T", v4(9), 1000);
     replicateEntry("T", v4(1), 1000);
 

@@ -111,7 +111,7 @@ class RecentRowExpirySchedulerTest {
 
   private Set<RecentAddress> rowsAfterSweepAt(long ms) throws Exception {
     elapsedMs = ms;
-    sink.rowExpiryScheduler().sweep();
+    sink.rowExpiryScheduler().removeExpiredRows();
     return Set.copyOf(kernel.rows("T").keySet());
   }
 
@@ -134,7 +134,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void secondWriteDoesNotExtendExpiry() throws Exception {
+  void rowKeepsOriginalExpiryTimeWhenWriteIsRepeated() throws Exception {
     replicateEntry(A, 5000);
     write();
     elapsedMs = 3000;
@@ -145,12 +145,12 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void recreatingTableDoesNotExtendExpiry() throws Exception {
+  void rowKeepsOriginalExpiryTimeWhenTableIsRecreated() throws Exception {
     replicateEntry(A, 5000);
     write();
     kernel.drop("T");
     elapsedMs = 1000;
-    sink.rowExpiryScheduler().sweep();
+    sink.rowExpiryScheduler().removeExpiredRows();
     kernel.createTable("T");
     assertThat(write().applied()).isEqualTo(1);
 
@@ -159,12 +159,12 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void discardsDueRemovalsOfMissingTable() throws Exception {
+  void discardsScheduledRowRemovalsWhenTableIsMissing() throws Exception {
     replicateEntry(A, 5000);
     write();
     kernel.drop("T");
     elapsedMs = 5000;
-    sink.rowExpiryScheduler().sweep();
+    sink.rowExpiryScheduler().removeExpiredRows();
 
     assertThat(sink.removalQueueStatus().depth()).isZero();
     assertThat(sink.warnings()).isEmpty();
@@ -204,7 +204,7 @@ class RecentRowExpirySchedulerTest {
 
   @Test
   void expiresRowsOfWriteThatWasAbortedByLossOfLeadership() throws Exception {
-    for (int i = 0; i < StockRecentWriter.CHUNK_SIZE + 10; i++) {
+    for (int i = 0; i < StockModuleRecentWriter.CHUNK_SIZE + 10; i++) {
       replicateEntry(v4(i), 5000);
     }
     AtomicInteger fenceChecks = new AtomicInteger();
@@ -212,7 +212,7 @@ class RecentRowExpirySchedulerTest {
     assertThatThrownBy(() -> write(() -> fenceChecks.incrementAndGet() == 1))
         .isInstanceOf(FencedException.class);
 
-    assertThat(kernel.rows("T")).hasSize(StockRecentWriter.CHUNK_SIZE);
+    assertThat(kernel.rows("T")).hasSize(StockModuleRecentWriter.CHUNK_SIZE);
     assertThat(rowsAfterSweepAt(5000)).isEmpty();
   }
 
@@ -249,7 +249,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void removesNothingWithoutPolicy() throws Exception {
+  void keepsRowsWhenNoLifetimeIsConfiguredForTable() throws Exception {
     sink = newSink("other");
     replicateEntry(A, 5000);
     ScopeReport report = write();

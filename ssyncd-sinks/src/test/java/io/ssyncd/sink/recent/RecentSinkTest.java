@@ -51,7 +51,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writesEachEntryOnceOldestFirstOnStockKernel() throws Exception {
+  void writesEntriesOldestFirstWhenKernelCannotRestoreTimestamps() throws Exception {
     replicateEntry("T", v4(2), 3000, 2000, 1000);
     replicateEntry("T", v4(1), 500);
     replicateEntry("T", v6(3), 60_000);
@@ -67,7 +67,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void aSecondWriteChangesNothing() throws Exception {
+  void repeatedWriteLeavesKernelTableUnchanged() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("T", v6(1), 5000);
     writeTableT();
@@ -79,7 +79,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void standbySyncOfOneTableKeepsWarningsOfOthers() throws Exception {
+  void keepsMissingTableWarningWhenStandbyWritesADifferentTable() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("NoRule", v4(1), 5000);
     write();
@@ -129,7 +129,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void replaysAllHitsWithReplayPolicy() throws Exception {
+  void addsAddressOncePerRecordedPacketWhenHitsPolicyIsReplay() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
@@ -183,7 +183,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   /** Stray packets can reach a standby, for example while clients still have its MAC address. */
   @Test
-  void removesAnUnreplicatedRowWhoseClientHasSinceUsedAnotherBackend() throws Exception {
+  void removesLocalRowWhenClientHasMovedToAnotherBackend() throws Exception {
     kernel.createTable("_web_0x200_sessions");
     kernel.createTable("_web_0x201_sessions");
     kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);
@@ -292,7 +292,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void fencingStopsWriteAndReportsProgress() throws Exception {
+  void stopsWritingAndReportsProgressWhenWritePermissionIsRevoked() throws Exception {
     Files.writeString(module.resolve("parameters/ip_list_tot"), "5000\n");
     kernel.capacity = 5000;
     for (int i = 0; i < 2000; i++) {
@@ -327,7 +327,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writesOnlyMissingAddressesWithoutJiffiesClock() throws Exception {
+  void writesOnlyMissingAddressesWhenKernelJiffiesAreUnreadable() throws Exception {
     RecentConfig config =
         RecentConfig.defaults().withModuleDir(module).withTimerList(module.resolve("none"));
     sink = new RecentSink(new KernelTables(config, kernel));

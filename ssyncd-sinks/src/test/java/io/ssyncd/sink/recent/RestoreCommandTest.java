@@ -32,7 +32,7 @@ class RestoreCommandTest extends RecentSinkFixture {
   }
 
   @Test
-  void continuesAfterShortWrite() throws Exception {
+  void writesRemainingLinesWhenKernelAcceptsOnlyPartOfAWrite() throws Exception {
     setUpKernel(RecentWriteFormat.RESTORE, List.of());
     kernel.linesPerWrite = 7;
     for (int i = 0; i < 50; i++) {

@@ -19,14 +19,14 @@ final class FlowKeys {
    */
   static Set<Bytes> candidateKeys(FieldTypes type, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();
-    addCandidate(type, flow, flow.sourcePort(), flow.destinationPort(), keys);
+    addCandidateKey(type, flow, flow.sourcePort(), flow.destinationPort(), keys);
     if (type.fields().contains(FieldType.INET_SERVICE)) {
-      addCandidate(type, flow, flow.destinationPort(), flow.sourcePort(), keys);
+      addCandidateKey(type, flow, flow.destinationPort(), flow.sourcePort(), keys);
     }
     return keys;
   }
 
-  private static void addCandidate(
+  private static void addCandidateKey(
       FieldTypes type, Flow flow, int port, int otherPort, Set<Bytes> to) {
     ByteBuffer key = ByteBuffer.allocate(type.bytes());
     boolean client = true;

@@ -88,7 +88,7 @@ final class NetlinkAttributes {
    * Returns the current attribute as an int in host byte order, which is how netlink itself encodes
    * numbers.
    */
-  int nativeOrderInt() {
+  int readHostOrderInt() {
     return buffer.getInt(at + HEADER_BYTES);
   }
 

@@ -69,7 +69,7 @@ final class NetlinkMaps implements NftMaps {
 
   @Override
   public List<MapShape> all() throws IOException {
-    return readConsistentShapes(
+    return readDeclarationsFromStableRuleset(
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
@@ -84,7 +84,7 @@ final class NetlinkMaps implements NftMaps {
       return Optional.empty();
     }
     MapName map = parsed.get();
-    return readConsistentShapes(
+    return readDeclarationsFromStableRuleset(
             name,
             found -> {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
@@ -118,7 +118,7 @@ final class NetlinkMaps implements NftMaps {
     out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, name.family(), 0);
     out.putString(NetlinkRuleParser.TABLE, name.table()).endMessage();
     sendDumpRequest(table, messages::onRule);
-    for (String map : messages.neededMaps()) {
+    for (String map : messages.mapsNeededToInterpretRules()) {
       out.clear();
       beginElementMessage(
               GET_ELEMENTS,
@@ -140,7 +140,7 @@ final class NetlinkMaps implements NftMaps {
    * re-created meanwhile. A map's identity combines the kernel's IDs (handles) of the map and of
    * its table, so both IDs must come from the same version of the ruleset.
    */
-  private List<MapShape> readConsistentShapes(String what, DeclarationQuery query)
+  private List<MapShape> readDeclarationsFromStableRuleset(String what, DeclarationQuery query)
       throws IOException {
     Map<MapName, Long> before = readTableHandles();
     for (int i = 0; i < MAX_ATTEMPTS; i++) {
@@ -152,7 +152,7 @@ final class NetlinkMaps implements NftMaps {
       if (consistent && tables.equals(before)) {
         return found.stream()
             .filter(set -> (set.flags() & NftSetDeclaration.ANONYMOUS) == 0)
-            .map(set -> set.toMapShape(tables.getOrDefault(set.name().tableOnly(), 0L)))
+            .map(set -> set.toMapShape(tables.getOrDefault(set.name().toTableIdentifier(), 0L)))
             .toList();
       }
       before = tables;
@@ -166,7 +166,8 @@ final class NetlinkMaps implements NftMaps {
     beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
     sendDumpRequest(
         map.name(),
-        message -> NftElementCodec.read(message.attributes(), socket.datagramCreatedMs(), each));
+        message ->
+            NftElementCodec.read(message.attributes(), socket.lastDatagramCreationTimeMs(), each));
   }
 
   @Override

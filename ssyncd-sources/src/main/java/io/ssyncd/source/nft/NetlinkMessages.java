@@ -77,7 +77,7 @@ final class NetlinkMessages {
    */
   int errorOffset() {
     NetlinkAttributes more = new NetlinkAttributes(buffer, at + ERROR_HEADER_BYTES, at + length());
-    return more.advanceTo(OFFSET) ? more.nativeOrderInt() : 0;
+    return more.advanceTo(OFFSET) ? more.readHostOrderInt() : 0;
   }
 
   /** Returns the nftables address family of the message. */

@@ -68,10 +68,10 @@ final class NetlinkRuleParser {
    * The known content of each nftables register, by register number. An expression of an unknown
    * type clears this map, because it may overwrite any register.
    */
-  private final Map<Long, Operand> registers = new HashMap<>();
+  private final Map<Long, RegisterContent> registers = new HashMap<>();
 
   /** The content of an nftables register: a constant, or the result of a lookup in {@code map}. */
-  private record Operand(Bytes constant, @Nullable String map) {}
+  private record RegisterContent(Bytes constant, @Nullable String map) {}
 
   NetlinkRuleParser(int tableFamily, String table) {
     this.tableFamily = tableFamily;
@@ -121,7 +121,7 @@ final class NetlinkRuleParser {
         chain.targets.add(readJumpTarget(data.nestedAttributes(), IMMEDIATE_DATA));
         registers.put(
             data.nestedAttributes().readNumber(IMMEDIATE_DESTINATION),
-            new Operand(readValue(data.nestedAttributes(), IMMEDIATE_DATA), null));
+            new RegisterContent(readValue(data.nestedAttributes(), IMMEDIATE_DATA), null));
       }
       case "nat" -> parseNat(data, chain);
       case "target" -> parseIptablesTarget(data.nestedAttributes().readString(TARGET_NAME), chain);
@@ -139,9 +139,10 @@ final class NetlinkRuleParser {
       return;
     }
     if (destination.readNumber() == VERDICT_REGISTER) {
-      readElements(map, element -> chain.targets.add(readJumpTarget(element, ELEMENT_DATA)));
+      registerElementCallback(
+          map, element -> chain.targets.add(readJumpTarget(element, ELEMENT_DATA)));
     } else {
-      registers.put(destination.readNumber(), new Operand(Bytes.EMPTY, map));
+      registers.put(destination.readNumber(), new RegisterContent(Bytes.EMPTY, map));
     }
   }
 
@@ -154,14 +155,14 @@ final class NetlinkRuleParser {
     chain.dnat4 |= family != IPV6;
     chain.dnat6 |= family != IPV4;
     long register = data.nestedAttributes().readNumber(NAT_FIRST_ADDRESS);
-    Operand address = registers.get(register);
+    RegisterContent address = registers.get(register);
     int length = family == IPV6 ? 16 : 4;
     if (address == null || data.nestedAttributes().readNumber(NAT_LAST_ADDRESS) != register) {
       chain.unknownBackends = true;
     } else if (address.map() == null) {
       addBackend(chain, address.constant(), length);
     } else if (address.map().startsWith(ANONYMOUS_MAP)) {
-      readElements(
+      registerElementCallback(
           address.map(), element -> addBackend(chain, readValue(element, ELEMENT_DATA), length));
     } else {
       // The DNAT target comes from a named map. Treat the backends as unknown instead of reading
@@ -199,7 +200,7 @@ final class NetlinkRuleParser {
     }
   }
 
-  private void readElements(String map, Consumer<NetlinkAttributes> reader) {
+  private void registerElementCallback(String map, Consumer<NetlinkAttributes> reader) {
     elementReaders.computeIfAbsent(map, unused -> new ArrayList<>()).add(reader);
   }
 
@@ -207,13 +208,13 @@ final class NetlinkRuleParser {
    * Returns the named and anonymous maps whose elements are needed to interpret the rules parsed so
    * far.
    */
-  Set<String> neededMaps() {
+  Set<String> mapsNeededToInterpretRules() {
     return elementReaders.keySet();
   }
 
   /**
    * Parses a netlink message that lists elements of a map that the rules refer to; see {@link
-   * #neededMaps}.
+   * #mapsNeededToInterpretRules}.
    */
   void onElements(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();

@@ -271,7 +271,7 @@ final class NetlinkSocket implements Closeable {
    * earlier than the time of receipt, because the kernel builds each datagram during the preceding
    * system call.
    */
-  long datagramCreatedMs() {
+  long lastDatagramCreationTimeMs() {
     return datagramCreatedMs;
   }
 

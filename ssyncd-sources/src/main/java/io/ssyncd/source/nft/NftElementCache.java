@@ -83,10 +83,10 @@ final class NftElementCache {
 
   /** Removes an element and moves the last element to the freed index. */
   void remove(int index) {
-    freeSlot(slotOf(index));
+    freeSlot(findHashSlotOfElement(index));
     int last = --size;
     if (index < last) {
-      slots[slotOf(last)] = index + 1;
+      slots[findHashSlotOfElement(last)] = index + 1;
       System.arraycopy(bytes, last * stride, bytes, index * stride, stride);
       expiriesMs[index] = expiriesMs[last];
       reportedExpiriesMs[index] = reportedExpiriesMs[last];
@@ -180,7 +180,7 @@ final class NftElementCache {
     slots[slot] = index + 1;
   }
 
-  private int slotOf(int index) {
+  private int findHashSlotOfElement(int index) {
     int slot = homeSlot(key(index));
     while (slots[slot] != index + 1) {
       slot = nextSlot(slot);

@@ -97,7 +97,7 @@ final class NftMapRegistry {
    * Requests that the kernel's maps be listed again soon, because the ruleset may have changed. May
    * be called from any thread.
    */
-  void markStale() {
+  void requestEarlyMapDiscovery() {
     stale = true;
   }
 

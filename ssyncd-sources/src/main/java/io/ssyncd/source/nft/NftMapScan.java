@@ -45,7 +45,7 @@ final class NftMapScan {
     MapShape shape = map.shape();
     map.beginScan();
     from.list(shape, this::onElement);
-    boolean same = lookUpUnseenElements(from, Long.MAX_VALUE);
+    boolean same = lookUpElementsNotSeenInThisScan(from, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -60,20 +60,21 @@ final class NftMapScan {
    */
   boolean lookUpExpiringElements(NftMaps from) throws IOException {
     map.beginExpiryCheck();
-    return lookUpUnseenElements(from, map.recordTimeMs() + map.lifetimeMs() * 3 / 4);
+    return lookUpElementsNotSeenInThisScan(
+        from, map.nowIgnoringBackwardClockStepsMs() + map.lifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpUnseenElements(NftMaps from, long untilMs) throws IOException {
+  private boolean lookUpElementsNotSeenInThisScan(NftMaps from, long untilMs) throws IOException {
     MapShape shape = map.shape();
-    List<Bytes> missing = map.unseenKeys(LOOKUP_BATCH_SIZE, untilMs);
+    List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, untilMs);
     while (!missing.isEmpty()) {
       from.get(shape, missing).forEach(this::onElement);
       Optional<MapShape> now = from.find(shape.name());
       if (now.isEmpty() || !now.get().identity().equals(shape.identity())) {
         return false;
       }
-      changed |= map.removeUnseen(missing);
-      missing = map.unseenKeys(LOOKUP_BATCH_SIZE, untilMs);
+      changed |= map.removeElementsNotSeenInThisScan(missing);
+      missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, untilMs);
     }
     return true;
   }

@@ -69,8 +69,8 @@ final class NftMapTracker {
   private boolean beforeFirstScan = true;
 
   /**
-   * When the first complete scan of the map ended, on the clock of {@link #recordTimeMs}. Undefined
-   * until that scan has ended.
+   * When the first complete scan of the map ended, on the clock of {@link
+   * #nowIgnoringBackwardClockStepsMs}. Undefined until that scan has ended.
    */
   private long firstScanEndMs;
 
@@ -127,7 +127,7 @@ final class NftMapTracker {
    */
   synchronized void endScan() {
     if (beforeFirstScan) {
-      firstScanEndMs = recordTimeMs();
+      firstScanEndMs = nowIgnoringBackwardClockStepsMs();
       staleCheckScansLeft = STALE_CHECK_SCANS;
     } else if (staleCheckScansLeft > 0) {
       staleCheckScansLeft--;
@@ -189,9 +189,9 @@ final class NftMapTracker {
     }
     boolean shouldReport;
     if (isNew && staleCheckScansLeft > 0 && wasStaleAtFirstScan(element, endMs)) {
-      shouldReport = markOutdated(index);
+      shouldReport = markElementOlderThanCluster(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
-      shouldReport = differsFromCluster(index, element, endMs);
+      shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
       shouldReport = isNew || hasChangeToReport(index, element, endMs);
     }
@@ -236,7 +236,7 @@ final class NftMapTracker {
    * the map, the element replaces the record only if the element is not older. In later scans, the
    * local element takes precedence regardless of its age.
    */
-  private boolean differsFromCluster(int index, Element element, long endMs) {
+  private boolean shouldReplaceReplicatedRecord(int index, Element element, long endMs) {
     known.setData(index, element.data());
     known.setExpiryMs(index, endMs);
     known.clearFlag(index, EXPIRY_DECREASED);
@@ -245,13 +245,13 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
-          || !(predatesDeletion(record) || predatesClearOrPurge(record))
-          || markOutdated(index);
+          || !(wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record))
+          || markElementOlderThanCluster(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = endMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return markOutdated(index);
+      return markElementOlderThanCluster(index);
     }
     known.setReportedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
@@ -282,7 +282,7 @@ final class NftMapTracker {
     }
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
-        ? predatesDeletion(record) || predatesClearOrPurge(record)
+        ? wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record)
         : endMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
@@ -296,9 +296,9 @@ final class NftMapTracker {
         .orElse(replicated.usedMs() + local.lifeMs());
   }
 
-  private boolean markOutdated(int index) {
+  private boolean markElementOlderThanCluster(int index) {
     known.setFlag(index, OUTDATED);
-    known.setReportedExpiryMs(index, recordTimeMs());
+    known.setReportedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
     return false;
   }
 
@@ -306,7 +306,7 @@ final class NftMapTracker {
    * Returns whether the local element was last used before the cluster deleted its record, for
    * example under another leader.
    */
-  private boolean predatesDeletion(OpaqueRecord local) {
+  private boolean wasLastUsedBeforeClusterDeletion(OpaqueRecord local) {
     OptionalLong dropped = reporter.table().droppedAtMs(local.key());
     return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
   }
@@ -315,7 +315,7 @@ final class NftMapTracker {
    * Returns whether the element was last used before the latest clear or purge of its map, which
    * may have happened while this daemon was down.
    */
-  private boolean predatesClearOrPurge(OpaqueRecord local) {
+  private boolean wasLastUsedBeforeMapClearOrPurge(OpaqueRecord local) {
     OptionalLong watermark = reporter.table().dropWatermarkMs(local.key().scope());
     return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
   }
@@ -331,7 +331,7 @@ final class NftMapTracker {
     return NftEntry.of(
         shape,
         new Element(element.key(), element.data(), element.timeoutMs(), endMs),
-        recordTimeMs());
+        nowIgnoringBackwardClockStepsMs());
   }
 
   synchronized long lifetimeMs() {
@@ -342,7 +342,7 @@ final class NftMapTracker {
    * Returns the current time for record timestamps. This is the wall-clock time with all backward
    * clock steps cancelled out.
    */
-  long recordTimeMs() {
+  long nowIgnoringBackwardClockStepsMs() {
     return clock.millis() + clock.behindMillis();
   }
 
@@ -352,7 +352,7 @@ final class NftMapTracker {
    *
    * @param untilMs only elements that are known to expire by this time are included
    */
-  synchronized List<Bytes> unseenKeys(int limit, long untilMs) {
+  synchronized List<Bytes> keysNotSeenInThisScan(int limit, long untilMs) {
     List<Bytes> keys = new ArrayList<>();
     for (int i = 0; i < known.size() && keys.size() < limit; i++) {
       if (!known.hasFlag(i, SEEN) && known.expiryMs(i) <= untilMs) {
@@ -368,7 +368,7 @@ final class NftMapTracker {
    *
    * @return whether any deletion was reported
    */
-  synchronized boolean removeUnseen(List<Bytes> keys) {
+  synchronized boolean removeElementsNotSeenInThisScan(List<Bytes> keys) {
     boolean reported = false;
     for (Bytes key : keys) {
       int index = known.find(key);
@@ -409,11 +409,11 @@ final class NftMapTracker {
   /** Returns whether the element is not cached, or its cached expiry has passed. */
   synchronized boolean isUnknownOrExpired(Bytes key) {
     int index = known.find(key);
-    return index < 0 || known.expiryMs(index) <= recordTimeMs();
+    return index < 0 || known.expiryMs(index) <= nowIgnoringBackwardClockStepsMs();
   }
 
   /** Returns the number of elements at the last scan, including permanent elements. */
-  synchronized int size() {
+  synchronized int elementCount() {
     return known.size() + permanentElements;
   }
 

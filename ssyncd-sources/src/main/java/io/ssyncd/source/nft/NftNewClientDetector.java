@@ -68,7 +68,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
         lookUpElements(map, unknown);
       }
     }
-    throttle();
+    sleepIfCpuBudgetExhausted();
   }
 
   private synchronized void lookUpElements(NftMapTracker map, List<Bytes> keys) {
@@ -98,7 +98,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
    * Sleeps if the CPU budget is exhausted. Events queue in the socket meanwhile, and the kernel
    * drops any overflow.
    */
-  private void throttle() {
+  private void sleepIfCpuBudgetExhausted() {
     long now = System.nanoTime();
     long used = ProcessorTime.nanos();
     cpuCreditNanos =

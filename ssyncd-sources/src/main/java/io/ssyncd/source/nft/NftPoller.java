@@ -203,7 +203,7 @@ final class NftPoller implements Runnable {
     begun = true;
     if (scanRequested) {
       scanRequested = false;
-      registry.markStale();
+      registry.requestEarlyMapDiscovery();
       schedule.hint(System.nanoTime());
     }
     if (registry.discoverIfDue(openMapsIfNeeded(), System.nanoTime())) {
@@ -244,15 +244,15 @@ final class NftPoller implements Runnable {
     String name = map.shape().name();
     try {
       NftMaps from = openMapsIfNeeded();
-      long begin = costClockNanos(from);
+      long begin = readScanCostClockNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same = fullScan ? scan.scanAll(from) : scan.lookUpExpiringElements(from);
-      long cost = costClockNanos(from) - begin;
+      long cost = readScanCostClockNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
       if (!same) {
-        registry.markStale();
+        registry.requestEarlyMapDiscovery();
         schedule.busy(name, now);
       } else if (fullScan) {
         health.look();
@@ -261,7 +261,7 @@ final class NftPoller implements Runnable {
         updateMapFullWarning(map);
       }
     } catch (NoSuchFileException e) {
-      registry.markStale();
+      registry.requestEarlyMapDiscovery();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       // Close the connection to nftables, because unread responses may remain in its socket after
@@ -285,13 +285,13 @@ final class NftPoller implements Runnable {
    * the external nft program does the scan, elapsed time is used, because the program's CPU time is
    * unavailable.
    */
-  private static long costClockNanos(NftMaps from) {
+  private static long readScanCostClockNanos(NftMaps from) {
     return from instanceof NftProgramMaps ? System.nanoTime() : ProcessorTime.nanos();
   }
 
   private void updateMapFullWarning(NftMapTracker map) {
     MapShape shape = map.shape();
-    if (shape.size() > 0 && map.size() * 10L >= shape.size() * 9L) {
+    if (shape.size() > 0 && map.elementCount() * 10L >= shape.size() * 9L) {
       String text =
           "The nftables map "
               + shape.name()

@@ -46,7 +46,7 @@ final class NftProgramMaps implements NftMaps {
 
   @Override
   public List<MapShape> all() throws IOException {
-    return listShapes("ruleset", "nftables");
+    return listMapDeclarations("ruleset", "nftables");
   }
 
   @Override
@@ -56,7 +56,7 @@ final class NftProgramMaps implements NftMaps {
       return Optional.empty();
     }
     try {
-      return listShapes("table " + parsed.get().tableOnly(), name).stream()
+      return listMapDeclarations("table " + parsed.get().toTableIdentifier(), name).stream()
           .filter(map -> map.name().equals(name))
           .findFirst();
     } catch (NoSuchFileException e) {
@@ -68,10 +68,10 @@ final class NftProgramMaps implements NftMaps {
   public Optional<TableRules> rules(String table) throws IOException {
     NftRuleTextParser text = new NftRuleTextParser(table.split(" ", 2)[0]);
     throwOnError(table, nft.runQuery(List.of("-t", "list table " + table), text::parseLine));
-    return Optional.of(text.rules());
+    return Optional.of(text.summarizeActiveRules());
   }
 
-  private List<MapShape> listShapes(String what, String name) throws IOException {
+  private List<MapShape> listMapDeclarations(String what, String name) throws IOException {
     NftDeclarationParser text = new NftDeclarationParser();
     throwOnError(
         name,

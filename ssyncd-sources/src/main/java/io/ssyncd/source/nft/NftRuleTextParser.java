@@ -59,7 +59,7 @@ final class NftRuleTextParser {
     }
   }
 
-  TableRules rules() {
+  TableRules summarizeActiveRules() {
     return graph.summarizeActiveRules();
   }
 }

@@ -110,7 +110,7 @@ public final class NftSource implements SessionSource {
   public synchronized void start(Intake intake) {
     startPoller(
         new NftPoller(config, opener, wasRecreated, intake, health, writeBack, clock, newFlows),
-        Mode.INGEST);
+        PollerMode.INGEST);
   }
 
   @Override
@@ -130,7 +130,7 @@ public final class NftSource implements SessionSource {
     SourceHealth own = new SourceHealth(SLOW_SCAN_INTERVAL);
     startPoller(
         new NftPoller(config, opener, wasRecreated, packets, own, new WriteBack(), clock, newFlows),
-        Mode.STANDBY);
+        PollerMode.STANDBY);
   }
 
   @Override
@@ -138,9 +138,9 @@ public final class NftSource implements SessionSource {
     return standbyElements.reconcile(local, replicated);
   }
 
-  private void startPoller(NftPoller started, Mode mode) {
+  private void startPoller(NftPoller started, PollerMode mode) {
     stop();
-    standby = mode == Mode.STANDBY;
+    standby = mode == PollerMode.STANDBY;
     poller = started;
     Threads.startDaemon("nft-source", started);
   }
@@ -210,7 +210,7 @@ public final class NftSource implements SessionSource {
             pace.pauseNanos() / 1e9));
   }
 
-  private enum Mode {
+  private enum PollerMode {
     INGEST,
     STANDBY
   }

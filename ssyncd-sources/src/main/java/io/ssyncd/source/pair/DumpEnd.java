@@ -70,7 +70,7 @@ public final class DumpEnd {
   }
 
   /** Ends the dump if the quiet period has elapsed, and returns the current state. */
-  How checkQuietPeriod(long nanos) {
+  How endDumpIfQuietPeriodElapsed(long nanos) {
     if (endReason == How.NOT_YET && nanos - lastFrameNanos >= quietNanos) {
       endReason = How.QUIET;
     }

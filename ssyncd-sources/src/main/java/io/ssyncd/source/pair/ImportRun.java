@@ -184,7 +184,7 @@ public final class ImportRun {
         if (outageTimer.wasLastConnectionStable()) {
           backoff.reset();
         }
-        sleepBeforeReconnect(backoff.next(), progress);
+        sleepBeforeReconnect(backoff.nextDelay(), progress);
       } catch (UncheckedImportException e) {
         throw (ImportOverException) e.getCause();
       }
@@ -309,7 +309,7 @@ public final class ImportRun {
   private void runPeriodicTasks(Progress progress) throws IOException, ImportOverException {
     long now = System.nanoTime();
     boolean before = dump.endReason() != DumpEnd.How.NOT_YET;
-    boolean ended = dump.checkQuietPeriod(now) != DumpEnd.How.NOT_YET;
+    boolean ended = dump.endDumpIfQuietPeriodElapsed(now) != DumpEnd.How.NOT_YET;
     if (into.isOver()) {
       throw new ImportOverException();
     }

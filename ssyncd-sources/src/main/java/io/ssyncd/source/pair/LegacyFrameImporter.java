@@ -127,11 +127,11 @@ final class LegacyFrameImporter {
     cancelDeletion(key);
     HttpSession session = sessions.toSessionIfChanged(frame, live);
     if (session == null) {
-      trackSkipped(key);
+      trackKeyOfSkippedFrame(key);
       return;
     }
-    offer(PoundSessionImporter.toPutMutation(session));
-    countImported(key);
+    submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
+    countRecordAsAddedOrUpdated(key);
   }
 
   private void importEntry(PairFrame.Entry frame, boolean live) throws ImportOverException {
@@ -141,7 +141,7 @@ final class LegacyFrameImporter {
       entries.counters.countRefusal(rejection);
       return;
     }
-    if (!live && entries.storeForLaterConversion(frame)) {
+    if (!live && entries.storeForLaterTimestampConversion(frame)) {
       return;
     }
     replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, live));
@@ -150,10 +150,10 @@ final class LegacyFrameImporter {
   private void replicateIfChanged(RecentKey key, @Nullable RecentEntry entry)
       throws ImportOverException {
     if (entry != null) {
-      offer(new Mutation.Put(entry));
-      countImported(key);
+      submitMutationBlocking(new Mutation.Put(entry));
+      countRecordAsAddedOrUpdated(key);
     } else {
-      trackSkipped(key);
+      trackKeyOfSkippedFrame(key);
     }
   }
 
@@ -163,7 +163,7 @@ final class LegacyFrameImporter {
     }
   }
 
-  private void countImported(SessionKey key) {
+  private void countRecordAsAddedOrUpdated(SessionKey key) {
     if (importedKeys.add(key, connection)) {
       countersFor(key).added++;
     } else {
@@ -175,7 +175,7 @@ final class LegacyFrameImporter {
    * Includes a record in the import statistics although its frame was skipped because it changed
    * nothing. Does nothing unless the record was imported earlier or already exists in the cluster.
    */
-  private void trackSkipped(SessionKey key) {
+  private void trackKeyOfSkippedFrame(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicated(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
@@ -227,7 +227,7 @@ final class LegacyFrameImporter {
   }
 
   private void remove(SessionKey key) throws ImportOverException {
-    offer(new Mutation.Delete(keyMapper.toReplicatedKey(key)));
+    submitMutationBlocking(new Mutation.Delete(keyMapper.toReplicatedKey(key)));
     importedKeys.remove(key);
     countersFor(key).removed++;
     if (key instanceof RecentKey recent) {
@@ -269,11 +269,11 @@ final class LegacyFrameImporter {
    * estimated times have been corrected.
    */
   void flushRecentEntries() throws ImportOverException {
-    for (RecentKey key : entries.deferredKeys()) {
+    for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
       replicateIfChanged(key, entries.toEntryIfChanged(key));
     }
     for (RecentEntry entry : entries.correctedEntries()) {
-      offer(new Mutation.Put(entry));
+      submitMutationBlocking(new Mutation.Put(entry));
     }
   }
 
@@ -281,7 +281,7 @@ final class LegacyFrameImporter {
    * Submits a mutation, blocking while the ingest queue is full. The master's socket is not read
    * meanwhile, so nothing is lost.
    */
-  private void offer(Mutation mutation) throws ImportOverException {
+  private void submitMutationBlocking(Mutation mutation) throws ImportOverException {
     while (!intake.offer(mutation)) {
       if (intakeClosed.getAsBoolean() || Thread.currentThread().isInterrupted()) {
         throw new ImportOverException();

@@ -17,10 +17,10 @@ final class LegacyFrameParser {
   private final Interner interner = new Interner();
 
   /** Signals an invalid frame. The message is a short reason code. */
-  private static final class RefusedException extends Exception {
+  private static final class FrameRefusedException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    RefusedException(String reason) {
+    FrameRefusedException(String reason) {
       super(reason, null, false, false);
     }
   }
@@ -41,14 +41,14 @@ final class LegacyFrameParser {
         case LegacyFrameFormat.TYPE_RECENT -> parseRecentFrame(in);
         default -> new PairFrame.Other(type);
       };
-    } catch (RefusedException e) {
+    } catch (FrameRefusedException e) {
       return new PairFrame.Refused(type, String.valueOf(e.getMessage()), offset);
     } catch (BufferUnderflowException e) {
       return new PairFrame.Refused(type, "cut-short", offset);
     }
   }
 
-  private PairFrame parseSessionFrame(ByteBuffer in) throws RefusedException {
+  private PairFrame parseSessionFrame(ByteBuffer in) throws FrameRefusedException {
     int action = in.get() & 0xff;
     if (action != LegacyFrameFormat.ACTION_CLEAR
         && action != LegacyFrameFormat.ACTION_ADD
@@ -76,20 +76,20 @@ final class LegacyFrameParser {
     long seconds = in.getLong();
     requireEnd(in);
     if (seconds < 0 || seconds > LegacyFrameFormat.MAX_SECONDS) {
-      throw new RefusedException("last-access");
+      throw new FrameRefusedException("last-access");
     }
     return new PairFrame.Session(
         new HttpSession(key, backend, address, seconds * 1000),
         action == LegacyFrameFormat.ACTION_ADD);
   }
 
-  private PairFrame parseRecentFrame(ByteBuffer in) throws RefusedException {
+  private PairFrame parseRecentFrame(ByteBuffer in) throws FrameRefusedException {
     int action = in.get() & 0xff;
     if (action != LegacyFrameFormat.RECENT_UPDATE && action != LegacyFrameFormat.RECENT_DELETE) {
       return new PairFrame.Other(LegacyFrameFormat.TYPE_RECENT);
     }
     if (in.get() != LegacyFrameFormat.FAMILY_IPV4) {
-      throw new RefusedException("family");
+      throw new FrameRefusedException("family");
     }
     Bytes address = readBytes(in, 4);
     int index = 0;
@@ -120,33 +120,33 @@ final class LegacyFrameParser {
    * Rejects an empty list, and timestamps that are negative or large enough to overflow the
    * conversion to milliseconds.
    */
-  private static void requireValidTimestamps(long[] jiffies) throws RefusedException {
+  private static void requireValidTimestamps(long[] jiffies) throws FrameRefusedException {
     if (jiffies.length == 0) {
-      throw new RefusedException("no-stamps");
+      throw new FrameRefusedException("no-stamps");
     }
     for (long stamp : jiffies) {
       if (stamp < 0 || stamp > Long.MAX_VALUE / 2000) {
-        throw new RefusedException("stamp");
+        throw new FrameRefusedException("stamp");
       }
     }
   }
 
-  private static void requireEnd(ByteBuffer in) throws RefusedException {
+  private static void requireEnd(ByteBuffer in) throws FrameRefusedException {
     if (in.hasRemaining()) {
-      throw new RefusedException("too-long");
+      throw new FrameRefusedException("too-long");
     }
   }
 
-  private interface ScopeFactory {
-    Scope of(String name);
+  private interface FarmOrTableNameParser {
+    Scope parse(String name);
   }
 
-  private static void requireValidFarmOrTableName(ScopeFactory check, String name, String reason)
-      throws RefusedException {
+  private static void requireValidFarmOrTableName(
+      FarmOrTableNameParser check, String name, String reason) throws FrameRefusedException {
     try {
-      Scope unused = check.of(name);
+      Scope unused = check.parse(name);
     } catch (IllegalArgumentException e) {
-      throw new RefusedException(reason);
+      throw new FrameRefusedException(reason);
     }
   }
 
@@ -154,14 +154,14 @@ final class LegacyFrameParser {
    * Reads length-prefixed bytes that Pound uses as a C string, so they must be non-empty and
    * contain no NUL.
    */
-  private static Bytes readCString(ByteBuffer in, String what) throws RefusedException {
+  private static Bytes readCString(ByteBuffer in, String what) throws FrameRefusedException {
     Bytes text = readBytes(in, in.get() & 0xff);
     if (text.length() == 0) {
-      throw new RefusedException("empty-" + what);
+      throw new FrameRefusedException("empty-" + what);
     }
     for (int i = 0; i < text.length(); i++) {
       if (text.at(i) == 0) {
-        throw new RefusedException("nul-in-" + what);
+        throw new FrameRefusedException("nul-in-" + what);
       }
     }
     return text;
@@ -174,9 +174,10 @@ final class LegacyFrameParser {
     return Bytes.read(in, length);
   }
 
-  private static String readName(ByteBuffer in, int length, String reason) throws RefusedException {
+  private static String readName(ByteBuffer in, int length, String reason)
+      throws FrameRefusedException {
     if (length < 0) {
-      throw new RefusedException(reason);
+      throw new FrameRefusedException(reason);
     }
     if (in.remaining() < length) {
       throw new BufferUnderflowException();
@@ -186,7 +187,7 @@ final class LegacyFrameParser {
     try {
       return StandardCharsets.UTF_8.newDecoder().decode(utf8).toString();
     } catch (CharacterCodingException e) {
-      throw new RefusedException(reason);
+      throw new FrameRefusedException(reason);
     }
   }
 }

@@ -44,19 +44,19 @@ final class LegacyJiffiesConverter {
   private static final int[] RATES = {100, 250, 300, 1000};
 
   private final int rate;
-  private OriginEstimate overallEstimate = new OriginEstimate();
+  private JiffiesZeroTimeEstimate overallEstimate = new JiffiesZeroTimeEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on timestamps from the
    * current connection.
    */
-  private OriginEstimate connectionEstimate = new OriginEstimate();
+  private JiffiesZeroTimeEstimate connectionEstimate = new JiffiesZeroTimeEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on live updates and not
    * on dumps.
    */
-  private OriginEstimate liveEstimate = new OriginEstimate();
+  private JiffiesZeroTimeEstimate liveEstimate = new JiffiesZeroTimeEstimate();
 
   /** Whether a live update has arrived on the current connection. */
   private boolean liveUpdateOnConnection;
@@ -72,7 +72,7 @@ final class LegacyJiffiesConverter {
    * received timestamp gives an upper bound for that time, and the lowest bound is kept. The newest
    * timestamp is kept as well.
    */
-  private static final class OriginEstimate {
+  private static final class JiffiesZeroTimeEstimate {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
 
@@ -144,7 +144,7 @@ final class LegacyJiffiesConverter {
   }
 
   void onConnected() {
-    connectionEstimate = new OriginEstimate();
+    connectionEstimate = new JiffiesZeroTimeEstimate();
     liveUpdateOnConnection = false;
   }
 
@@ -157,9 +157,9 @@ final class LegacyJiffiesConverter {
         || connectionEstimate.newest >= overallEstimate.newest) {
       return false;
     }
-    overallEstimate = new OriginEstimate();
+    overallEstimate = new JiffiesZeroTimeEstimate();
     overallEstimate.addSample(connectionEstimate.zeroMs, connectionEstimate.newest);
-    liveEstimate = new OriginEstimate();
+    liveEstimate = new JiffiesZeroTimeEstimate();
     liveUpdateOnConnection = false;
     firstLiveMs = -1;
     lastLive = 0;

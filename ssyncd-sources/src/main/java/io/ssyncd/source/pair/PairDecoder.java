@@ -87,11 +87,11 @@ public final class PairDecoder {
   private void parseHeader(Consumer<PairFrame> out) throws MalformedFrameException {
     if ((frame[0] & 0xff) != LegacyFrameFormat.MAGIC_0
         || (frame[1] & 0xff) != LegacyFrameFormat.MAGIC_1) {
-      throw recordFramingError("does not begin with the magic bytes ef ab");
+      throw createAndRememberFramingError("does not begin with the magic bytes ef ab");
     }
     int type = frame[2] & 0xff;
     if (type == 0 || type > LegacyFrameFormat.LAST_TYPE) {
-      throw recordFramingError("has the unknown type " + type);
+      throw createAndRememberFramingError("has the unknown type " + type);
     }
     int declaredLength = frame[3] & 0xff | (frame[4] & 0xff) << 8;
     boolean headerOnly =
@@ -99,7 +99,7 @@ public final class PairDecoder {
             || type == LegacyFrameFormat.TYPE_DISCONNECT
             || type == LegacyFrameFormat.TYPE_SYNC_REQUEST;
     if (declaredLength < HEADER_BYTES && !(headerOnly && declaredLength == 0)) {
-      throw recordFramingError("has the invalid length " + declaredLength);
+      throw createAndRememberFramingError("has the invalid length " + declaredLength);
     }
     length = Math.max(HEADER_BYTES, declaredLength);
     if (length == HEADER_BYTES) {
@@ -115,7 +115,7 @@ public final class PairDecoder {
     out.accept(made);
   }
 
-  private MalformedFrameException recordFramingError(String what) {
+  private MalformedFrameException createAndRememberFramingError(String what) {
     MalformedFrameException made = new MalformedFrameException(offset, what);
     fault = made;
     return made;

@@ -43,7 +43,7 @@ final class PoundSessionImporter {
       lagMs = Math.min(lagMs, now - session.lastAccessMs());
     }
     FarmConfig config = farmConfig(session.key().farm());
-    if (config != null && isAmbiguous(session, config)) {
+    if (config != null && hasAmbiguousOneByteIds(session, config)) {
       counters.countRefusal("ambiguous-id");
       return null;
     }
@@ -58,11 +58,11 @@ final class PoundSessionImporter {
     }
     HttpSession labelled = keyMapper.toReplicatedSession(session);
     return keyMapper.findReplicated(session.key()) instanceof HttpSession known
-        ? keepUpdateIfWorthReplicating(labelled, known, ttlMs)
+        ? sessionIfUpdateNeedsReplication(labelled, known, ttlMs)
         : labelled;
   }
 
-  private @Nullable HttpSession keepUpdateIfWorthReplicating(
+  private @Nullable HttpSession sessionIfUpdateNeedsReplication(
       HttpSession session, HttpSession known, long ttlMs) {
     long newer = session.lastAccessMs() - known.lastAccessMs();
     if (session.equals(known)) {
@@ -114,7 +114,7 @@ final class PoundSessionImporter {
    * Returns whether the session's one-byte IDs are ambiguous, because the farm has more than 256
    * listeners, services or backends at one level.
    */
-  private static boolean isAmbiguous(HttpSession session, FarmConfig config) {
+  private static boolean hasAmbiguousOneByteIds(HttpSession session, FarmConfig config) {
     if (config.listeners().size() > ID_VALUES) {
       return true;
     }

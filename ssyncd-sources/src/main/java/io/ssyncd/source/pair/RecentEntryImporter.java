@@ -30,7 +30,7 @@ final class RecentEntryImporter {
   private final TableView table;
   private final HostClock clock;
   private final LegacyJiffiesConverter jiffies;
-  private final Map<RecentKey, RawEntry> rawEntries = new LinkedHashMap<>();
+  private final Map<RecentKey, EntryWithJiffiesTimestamps> rawEntries = new LinkedHashMap<>();
   final ImportCounters counters = new ImportCounters();
   private int connection;
 
@@ -41,14 +41,14 @@ final class RecentEntryImporter {
    */
   private int firstConnectionSinceReboot;
 
-  private static final class RawEntry {
+  private static final class EntryWithJiffiesTimestamps {
     int ttl;
     long[] stamps;
     @Nullable RecentEntry reported;
     boolean deferred;
     int connection;
 
-    RawEntry(int ttl, long[] stamps) {
+    EntryWithJiffiesTimestamps(int ttl, long[] stamps) {
       this.ttl = ttl;
       this.stamps = stamps;
     }
@@ -79,7 +79,7 @@ final class RecentEntryImporter {
 
   /** Returns why an entry's timestamp is implausible, or null if the entry is acceptable. */
   @Nullable String rejectionReason(PairFrame.Entry frame) {
-    long[] stamps = oldestFirst(frame.jiffies(), frame.index());
+    long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
     return jiffies.rejectionReason(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis());
   }
 
@@ -88,7 +88,7 @@ final class RecentEntryImporter {
    * entry is not tracked.
    */
   OptionalLong masterLastSeenMs(RecentKey key) {
-    RawEntry row = rawEntries.get(key);
+    EntryWithJiffiesTimestamps row = rawEntries.get(key);
     return row == null
         ? OptionalLong.empty()
         : OptionalLong.of(jiffies.toWallMs(row.stamps[row.stamps.length - 1], clock.millis()));
@@ -99,8 +99,8 @@ final class RecentEntryImporter {
    * converted to wall-clock time later. Returns false if {@link #MAX_RAW_ENTRIES} entries are
    * already stored.
    */
-  boolean storeForLaterConversion(PairFrame.Entry frame) {
-    RawEntry row = storeDumpEntry(frame);
+  boolean storeForLaterTimestampConversion(PairFrame.Entry frame) {
+    EntryWithJiffiesTimestamps row = storeDumpEntry(frame);
     if (row == null) {
       return false;
     }
@@ -116,25 +116,27 @@ final class RecentEntryImporter {
    * are counted.
    */
   @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean live) {
-    RawEntry row = storeRawEntry(frame, live);
+    EntryWithJiffiesTimestamps row = storeRawEntry(frame, live);
     if (row == null) {
-      row = new RawEntry(frame.ttl(), oldestFirst(frame.jiffies(), frame.index()));
+      row =
+          new EntryWithJiffiesTimestamps(
+              frame.ttl(), orderTimestampsOldestFirst(frame.jiffies(), frame.index()));
     }
     return convertIfChanged(frame.key(), row);
   }
 
   /**
-   * Converts the timestamps of an xt_recent entry that {@link #storeForLaterConversion} stored from
-   * jiffies to wall-clock time, and returns the entry to replicate. Returns null if the entry is
-   * unknown, unchanged or older than the replicated entry.
+   * Converts the timestamps of an xt_recent entry that {@link #storeForLaterTimestampConversion}
+   * stored from jiffies to wall-clock time, and returns the entry to replicate. Returns null if the
+   * entry is unknown, unchanged or older than the replicated entry.
    */
   @Nullable RecentEntry toEntryIfChanged(RecentKey key) {
-    RawEntry row = rawEntries.get(key);
+    EntryWithJiffiesTimestamps row = rawEntries.get(key);
     return row == null ? null : convertIfChanged(key, row);
   }
 
   /** Returns the keys of the dump entries that have not been converted yet. */
-  List<RecentKey> deferredKeys() {
+  List<RecentKey> keysAwaitingTimestampConversion() {
     List<RecentKey> waiting = new ArrayList<>();
     rawEntries.forEach(
         (key, row) -> {
@@ -169,16 +171,16 @@ final class RecentEntryImporter {
   }
 
   /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
-  private @Nullable RawEntry storeDumpEntry(PairFrame.Entry frame) {
+  private @Nullable EntryWithJiffiesTimestamps storeDumpEntry(PairFrame.Entry frame) {
     return storeRawEntry(frame, /* live= */ false);
   }
 
-  private @Nullable RawEntry storeRawEntry(PairFrame.Entry frame, boolean live) {
-    long[] stamps = oldestFirst(frame.jiffies(), frame.index());
+  private @Nullable EntryWithJiffiesTimestamps storeRawEntry(PairFrame.Entry frame, boolean live) {
+    long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
     jiffies.addSample(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis(), live);
-    RawEntry row = rawEntries.get(frame.key());
+    EntryWithJiffiesTimestamps row = rawEntries.get(frame.key());
     if (row == null && rawEntries.size() < MAX_RAW_ENTRIES) {
-      row = new RawEntry(frame.ttl(), stamps);
+      row = new EntryWithJiffiesTimestamps(frame.ttl(), stamps);
       rawEntries.put(frame.key(), row);
     } else if (row != null) {
       row.ttl = frame.ttl();
@@ -190,7 +192,7 @@ final class RecentEntryImporter {
     return row;
   }
 
-  private @Nullable RecentEntry convertIfChanged(RecentKey key, RawEntry row) {
+  private @Nullable RecentEntry convertIfChanged(RecentKey key, EntryWithJiffiesTimestamps row) {
     row.deferred = false;
     RecentEntry entry = toWallClockEntry(key, row, clock.millis());
     RecentEntry reported = row.reported;
@@ -213,7 +215,7 @@ final class RecentEntryImporter {
     return entry;
   }
 
-  private RecentEntry toWallClockEntry(RecentKey key, RawEntry row, long now) {
+  private RecentEntry toWallClockEntry(RecentKey key, EntryWithJiffiesTimestamps row, long now) {
     long[] times = new long[row.stamps.length];
     for (int i = 0; i < times.length; i++) {
       times[i] = jiffies.toWallMs(row.stamps[i], now);
@@ -241,7 +243,7 @@ final class RecentEntryImporter {
    * to the oldest one. If the index is wrong, as with large rings, the values are sorted, which is
    * safe because a 64-bit counter does not wrap.
    */
-  static long[] oldestFirst(long[] ring, int index) {
+  static long[] orderTimestampsOldestFirst(long[] ring, int index) {
     long[] turned = new long[ring.length];
     int from = index < ring.length ? index : 0;
     boolean ascending = true;

@@ -64,7 +64,7 @@ public final class PollSchedule {
 
   private final long intervalNanos;
   private final double maxShare;
-  private final Map<String, Timing> tables = new HashMap<>();
+  private final Map<String, TableScanState> tables = new HashMap<>();
 
   /** Creates an empty schedule with the default CPU limit. */
   public PollSchedule(Duration interval) {
@@ -86,7 +86,7 @@ public final class PollSchedule {
    * table is due immediately.
    */
   public long due(String table, long now) {
-    Timing timing = tables.get(table);
+    TableScanState timing = tables.get(table);
     return timing == null ? now : timing.due;
   }
 
@@ -102,14 +102,14 @@ public final class PollSchedule {
   public long idle(Set<String> names, long now, long maxNanos) {
     long idle = maxNanos;
     for (String name : names) {
-      Timing timing = tables.get(name);
+      TableScanState timing = tables.get(name);
       long slack = timing == null || timing.hinted ? SHORTEST_NANOS : batchingSlackNanos(timing);
       idle = Math.min(idle, Math.max(slack, due(name, now) - now));
     }
     return idle;
   }
 
-  private long batchingSlackNanos(Timing timing) {
+  private long batchingSlackNanos(TableScanState timing) {
     long eighth = (long) intervalIgnoringOtherTablesNanos(timing) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
@@ -119,7 +119,7 @@ public final class PollSchedule {
    * next scan.
    */
   public void read(String table, long now, long costNanos, boolean changed) {
-    Timing timing = tables.computeIfAbsent(table, name -> new Timing());
+    TableScanState timing = tables.computeIfAbsent(table, name -> new TableScanState());
     if (timing.scans == 0) {
       timing.nextHintAllowedNanos = now;
     }
@@ -135,12 +135,12 @@ public final class PollSchedule {
 
   /** Schedules a retry after the configured interval for a table that could not be read. */
   public void skip(String table, long now) {
-    tables.computeIfAbsent(table, name -> new Timing()).due = now + intervalNanos;
+    tables.computeIfAbsent(table, name -> new TableScanState()).due = now + intervalNanos;
   }
 
   /** Schedules a retry within 50 ms for a table that is currently being written. */
   public void busy(String table, long now) {
-    tables.computeIfAbsent(table, name -> new Timing()).due =
+    tables.computeIfAbsent(table, name -> new TableScanState()).due =
         now + Math.min(intervalNanos, BUSY_NANOS);
   }
 
@@ -151,8 +151,8 @@ public final class PollSchedule {
    * always takes effect.
    */
   public void hint(long now) {
-    for (Map.Entry<String, Timing> each : tables.entrySet()) {
-      Timing timing = each.getValue();
+    for (Map.Entry<String, TableScanState> each : tables.entrySet()) {
+      TableScanState timing = each.getValue();
       if (isCheap(each.getKey())) {
         long earliest =
             laterOf(
@@ -167,14 +167,14 @@ public final class PollSchedule {
 
   /** Returns whether the table's measured scan cost is at most 5 ms of CPU time. */
   public boolean isCheap(String table) {
-    Timing timing = tables.get(table);
+    TableScanState timing = tables.get(table);
     return timing != null && timing.scans > 0 && timing.scanCostNanos() <= CHEAP_NANOS;
   }
 
   /** Returns the minimum time between early scans that keeps them within {@link #HINT_SHARE}. */
   private long minEarlyScanIntervalNanos() {
     double all = 0;
-    for (Timing each : tables.values()) {
+    for (TableScanState each : tables.values()) {
       all += each.scanCostNanos() <= CHEAP_NANOS ? each.scanCostNanos() : 0;
     }
     return (long) (all / HINT_SHARE);
@@ -191,14 +191,14 @@ public final class PollSchedule {
 
   /** Returns the current interval between scans of the table, or 0 for an unknown table. */
   public long pauseNanos(String table) {
-    Timing timing = tables.get(table);
+    TableScanState timing = tables.get(table);
     return timing == null ? 0 : scanIntervalNanos(timing);
   }
 
   /** Returns the scan cost and scan interval of the most expensive table. */
   public Pace pace() {
-    Timing slowest = null;
-    for (Timing each : tables.values()) {
+    TableScanState slowest = null;
+    for (TableScanState each : tables.values()) {
       slowest = slowest == null || each.scanCostNanos() > slowest.scanCostNanos() ? each : slowest;
     }
     return slowest == null
@@ -221,9 +221,9 @@ public final class PollSchedule {
    * Returns a table's scan interval, stretched so that one table uses at most half of the CPU
    * budget and all tables together stay within it.
    */
-  private long scanIntervalNanos(Timing timing) {
+  private long scanIntervalNanos(TableScanState timing) {
     double share = 0;
-    for (Timing each : tables.values()) {
+    for (TableScanState each : tables.values()) {
       share += each.scanCostNanos() / intervalIgnoringOtherTablesNanos(each);
     }
     long pause = (long) (intervalIgnoringOtherTablesNanos(timing) * Math.max(1, share / maxShare));
@@ -231,7 +231,7 @@ public final class PollSchedule {
     return timing.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double intervalIgnoringOtherTablesNanos(Timing timing) {
+  private double intervalIgnoringOtherTablesNanos(TableScanState timing) {
     long wanted =
         timing.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)
@@ -239,7 +239,7 @@ public final class PollSchedule {
     return Math.max(wanted, timing.scanCostNanos() / (maxShare / 2));
   }
 
-  private static final class Timing {
+  private static final class TableScanState {
     private final long[] costs = new long[LOOKS_WEIGHED];
     private long cost;
     int scans;

@@ -31,22 +31,23 @@ public final class RecentlyCreatedRecords {
   private static final int MAX_ENTRIES = 16_384;
   private static final long LONG_AGO = Long.MIN_VALUE;
 
-  private record Entry(long createdMs, long updatedMs) {}
+  private record CreatedRecord(long createdMs, long updatedMs) {}
 
   /**
    * The creation and update time of each remembered record. The least recently updated record comes
    * first.
    */
-  private final Map<SessionKey, Entry> entries = new LinkedHashMap<>();
+  private final Map<SessionKey, CreatedRecord> entries = new LinkedHashMap<>();
 
   /**
    * Remembers that this host created a record for a client at {@code atMs}. Repeated calls within
    * {@link #EXPIRY} keep the first creation time.
    */
   public synchronized void onCreated(SessionKey key, long atMs) {
-    Entry before = entries.get(key);
+    CreatedRecord before = entries.get(key);
     boolean isNew = before == null || atMs - before.updatedMs() >= EXPIRY.toMillis();
-    put(key, new Entry(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
+    storeAndEvictOldestIfFull(
+        key, new CreatedRecord(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
   }
 
   /**
@@ -54,7 +55,7 @@ public final class RecentlyCreatedRecords {
    * different backend, that backend is accepted instead of being reverted as an accidental change.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
-    put(key, new Entry(LONG_AGO, atMs));
+    storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));
   }
 
   /** Forgets a record that has reached its TTL. */
@@ -67,11 +68,11 @@ public final class RecentlyCreatedRecords {
    * usedMs}.
    */
   public synchronized boolean wasCreatedRecently(SessionKey key, long usedMs) {
-    Entry entry = entries.get(key);
+    CreatedRecord entry = entries.get(key);
     return entry != null && usedMs < entry.createdMs() + SETTLE_TIME.toMillis();
   }
 
-  private void put(SessionKey key, Entry entry) {
+  private void storeAndEvictOldestIfFull(SessionKey key, CreatedRecord entry) {
     entries.remove(key);
     entries.put(key, entry);
     if (entries.size() > MAX_ENTRIES) {

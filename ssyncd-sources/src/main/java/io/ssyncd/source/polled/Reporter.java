@@ -79,7 +79,7 @@ public final class Reporter {
    */
   public synchronized boolean put(SessionRecord record) {
     deletions.remove(record.key());
-    return offer(new Mutation.Put(record));
+    return submitMutationUnlessStopped(new Mutation.Put(record));
   }
 
   /**
@@ -100,7 +100,7 @@ public final class Reporter {
     } else {
       deletions.add(key);
     }
-    return offer(new Mutation.Delete(key));
+    return submitMutationUnlessStopped(new Mutation.Delete(key));
   }
 
   /** Returns whether the record's deletion was reported, but is not yet confirmed as committed. */
@@ -114,7 +114,7 @@ public final class Reporter {
    */
   public synchronized void clear(Scope table) {
     deletions.removeIf(key -> key.scope().equals(table));
-    boolean unused = offer(new Mutation.ClearScope(table));
+    boolean unused = submitMutationUnlessStopped(new Mutation.ClearScope(table));
   }
 
   /**
@@ -138,7 +138,7 @@ public final class Reporter {
   public synchronized void resume() {
     overflowed = false;
     for (SessionKey key : List.copyOf(deletions)) {
-      if (!offer(new Mutation.Delete(key)) || overflowed) {
+      if (!submitMutationUnlessStopped(new Mutation.Delete(key)) || overflowed) {
         return;
       }
     }
@@ -154,7 +154,7 @@ public final class Reporter {
     }
   }
 
-  private boolean offer(Mutation mutation) {
+  private boolean submitMutationUnlessStopped(Mutation mutation) {
     if (stopped) {
       return false;
     }

@@ -56,10 +56,10 @@ final class DumpEndDetector {
    * part of the dump.
    */
   boolean isRequestUnread() {
-    return step == Step.REQUESTED && requestReadNanos == null;
+    return step == DumpPhase.REQUESTED && requestReadNanos == null;
   }
 
-  private enum Step {
+  private enum DumpPhase {
     REQUESTED,
     MARKER_SENT,
     DRAINING,
@@ -78,7 +78,7 @@ final class DumpEndDetector {
   private final @Nullable HttpKey canary;
   private final long quietNanos;
   private final CompletableFuture<Dump> result = new CompletableFuture<>();
-  private Step step = Step.REQUESTED;
+  private DumpPhase step = DumpPhase.REQUESTED;
   private boolean canarySeen;
   private long frames;
   private long remaining;
@@ -135,7 +135,8 @@ final class DumpEndDetector {
    * @param bytes the number of bytes read, or 0
    * @return the dump if it is now complete, otherwise null
    */
-  @Nullable Dump advance(int bytes, long nowNanos, DumpSocket socket) throws IOException {
+  @Nullable Dump advanceAndReturnCompletedDump(int bytes, long nowNanos, DumpSocket socket)
+      throws IOException {
     if (bytes > 0) {
       lastBytesNanos = nowNanos;
       remaining -= bytes;
@@ -145,26 +146,26 @@ final class DumpEndDetector {
       case MARKER_SENT -> startDrainingIfMarkerRead(socket);
       default -> {}
     }
-    boolean drained = step == Step.DRAINING && remaining <= 0;
-    boolean quiet = step == Step.AWAITING_SILENCE && nowNanos - lastBytesNanos >= quietNanos;
+    boolean drained = step == DumpPhase.DRAINING && remaining <= 0;
+    boolean quiet = step == DumpPhase.AWAITING_SILENCE && nowNanos - lastBytesNanos >= quietNanos;
     if (!drained && !quiet) {
       return null;
     }
-    step = Step.DONE;
+    step = DumpPhase.DONE;
     return new Dump(
-        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, classifyEventStream(), nowNanos);
+        generation, drained ? Dump.End.MARKER : Dump.End.QUIET, determineEventLiveness(), nowNanos);
   }
 
   private void sendMarkerIfReady(long nowNanos, DumpSocket socket) throws IOException {
     OptionalInt unsent = socket.sendQueueBytes();
     if (unsent.isEmpty()) {
-      step = Step.AWAITING_SILENCE;
+      step = DumpPhase.AWAITING_SILENCE;
     } else if (unsent.getAsInt() == 0) {
       long readNanos = requestReadNanos == null ? nowNanos : requestReadNanos;
       requestReadNanos = readNanos;
       boolean apart = canarySeen || nowNanos - readNanos >= MARKER_DELAY_NANOS;
       if (apart && socket.trySendMarker()) {
-        step = Step.MARKER_SENT;
+        step = DumpPhase.MARKER_SENT;
       }
     }
   }
@@ -178,14 +179,14 @@ final class DumpEndDetector {
     }
     OptionalInt unread = socket.receiveQueueBytes();
     if (unread.isEmpty()) {
-      step = Step.AWAITING_SILENCE;
+      step = DumpPhase.AWAITING_SILENCE;
     } else {
-      step = Step.DRAINING;
+      step = DumpPhase.DRAINING;
       remaining = unread.getAsInt();
     }
   }
 
-  private Dump.Liveness classifyEventStream() {
+  private Dump.Liveness determineEventLiveness() {
     if (canarySeen) {
       return Dump.Liveness.LIVE;
     }

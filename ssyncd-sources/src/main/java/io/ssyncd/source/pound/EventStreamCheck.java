@@ -31,7 +31,7 @@ final class EventStreamCheck {
     if (consecutiveFailures == 1) {
       backoff.reset();
     }
-    nextCheckNanos = nowNanos + backoff.next().toNanos();
+    nextCheckNanos = nowNanos + backoff.nextDelay().toNanos();
     return consecutiveFailures;
   }
 

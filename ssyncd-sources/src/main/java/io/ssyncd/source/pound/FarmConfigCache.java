@@ -55,7 +55,7 @@ final class FarmConfigCache {
   /** Saves the configuration of the given Pound process, replacing any earlier copy. */
   void save(PeerProcess monitor, PoundFarm read) {
     try {
-      String text = processHeader(monitor) + "\n" + read.sessionRelevantText();
+      String text = processHeader(monitor) + "\n" + read.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(

@@ -70,17 +70,17 @@ final class FarmConfigReader {
     for (PoundConfigLine line = lines.next(); line != null; line = lines.next()) {
       switch (line.lowerCaseDirective()) {
         case "name" -> name = parseFarmName(line);
-        case "user" -> user = PoundConfigLine.decodeAsUtf8(line.quotedArgument());
+        case "user" -> user = PoundConfigLine.reinterpretLatin1AsUtf8(line.quotedArgument());
         case "listenhttp", "listenhttps" -> listeners.add(parseListener(line, listeners.size()));
         case "service" -> {
           Service global = parseService(line).service();
-          digest.endGlobalService();
+          digest.addPendingServiceAsGlobal();
           if (global.keepsSessions()) {
             globalSessions = true;
             globalBackends.addAll(global.backends());
           }
         }
-        case "ignorecase" -> ignoreCase = line.isArgumentOne();
+        case "ignorecase" -> ignoreCase = line.isArgumentEqualToOne();
         default -> skipDirective(line, null);
       }
     }
@@ -95,13 +95,17 @@ final class FarmConfigReader {
             digest.toHex(),
             unknown);
     return new PoundFarm(
-        config, names, globalBackends, lines.sessionRelevantText(), lines.newestMtimeOrCtime());
+        config,
+        names,
+        globalBackends,
+        lines.configLinesAffectingSessions(),
+        lines.newestMtimeOrCtime());
   }
 
   /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */
   private static String parseFarmName(PoundConfigLine line) throws FarmConfigException {
     try {
-      return Scope.farm(PoundConfigLine.decodeAsUtf8(line.rest())).name();
+      return Scope.farm(PoundConfigLine.reinterpretLatin1AsUtf8(line.rest())).name();
     } catch (IllegalArgumentException e) {
       throw line.syntaxError(String.valueOf(e.getMessage()));
     }
@@ -124,7 +128,7 @@ final class FarmConfigReader {
     }
     requireDirective(!address.isEmpty(), block, "Address");
     requireDirective(port != 0, block, "Port");
-    digest.endListener(port);
+    digest.addListenerWithPendingServices(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
       ParsedService each = services.get(s);
@@ -138,7 +142,9 @@ final class FarmConfigReader {
 
   private ParsedService parseService(PoundConfigLine block) throws FarmConfigException {
     String name =
-        block.argumentText().isEmpty() ? "" : PoundConfigLine.decodeAsUtf8(block.quotedArgument());
+        block.argumentText().isEmpty()
+            ? ""
+            : PoundConfigLine.reinterpretLatin1AsUtf8(block.quotedArgument());
     SessionSettings sessions = SessionSettings.NONE;
     List<Backend> backends = new ArrayList<>();
     List<String> backendIdentities = new ArrayList<>();
@@ -173,8 +179,8 @@ final class FarmConfigReader {
             requests.add(parseOrUrls(line) + (serviceIgnoreCase ? " in any case" : ""));
         case "url" -> requests.add(line.normalized() + (serviceIgnoreCase ? " in any case" : ""));
         case "headrequire", "headdeny" -> requests.add(line.normalized());
-        case "disabled" -> disabled = line.isArgumentOne();
-        case "ignorecase" -> serviceIgnoreCase = line.isArgumentOne();
+        case "disabled" -> disabled = line.isArgumentEqualToOne();
+        case "ignorecase" -> serviceIgnoreCase = line.isArgumentEqualToOne();
         default -> skipDirective(line, block);
       }
     }
@@ -314,7 +320,8 @@ final class FarmConfigReader {
                   : " is not allowed inside the " + describeBlock(block)));
     }
     if (!KnownDirectives.contains(line.directive()) && unknown.size() < FarmConfig.MAX_UNKNOWN) {
-      unknown.add(line.location() + ": " + PoundConfigLine.decodeAsUtf8(line.directive()));
+      unknown.add(
+          line.location() + ": " + PoundConfigLine.reinterpretLatin1AsUtf8(line.directive()));
     }
   }
 

@@ -32,17 +32,17 @@ public final class FarmFile {
   private final String farm;
   private final Optional<Path> path;
   private final LoadedPoundConfigTracker runningConfigs;
-  private volatile ReadResult lastRead = new ReadResult(null, null);
-  private volatile @Nullable ConnectedConfig connected;
+  private volatile ConfigFileReadResult lastRead = new ConfigFileReadResult(null, null);
+  private volatile @Nullable ConnectedPoundAndConfig connected;
 
   /** The last valid configuration, and the current problem with the file, if any. */
-  private record ReadResult(@Nullable PoundFarm farm, @Nullable Warning problem) {}
+  private record ConfigFileReadResult(@Nullable PoundFarm farm, @Nullable Warning problem) {}
 
   /**
    * The connected Pound process and the configuration it loaded. The configuration is null if
    * unknown.
    */
-  private record ConnectedConfig(Peer peer, @Nullable PoundFarm farm) {}
+  private record ConnectedPoundAndConfig(Peer peer, @Nullable PoundFarm farm) {}
 
   /**
    * The configuration of a running Pound, or the reason why it is unknown.
@@ -80,8 +80,8 @@ public final class FarmFile {
 
   /** Reads the file again. A problem becomes a warning, and is logged once. */
   public synchronized void refresh() {
-    ReadResult before = lastRead;
-    ReadResult now = read(before.farm());
+    ConfigFileReadResult before = lastRead;
+    ConfigFileReadResult now = readConfigFile(before.farm());
     lastRead = now;
     if (now.problem() != null && !now.problem().equals(before.problem())) {
       log.warn("Farm {}: {}", farm, now.problem().text());
@@ -91,35 +91,35 @@ public final class FarmFile {
     } else {
       runningConfigs.onFileUnreadable();
     }
-    ConnectedConfig last = connected;
+    ConnectedPoundAndConfig last = connected;
     if (last != null && last.farm() == null) {
       onConnected(last.peer());
     }
   }
 
-  private ReadResult read(@Nullable PoundFarm last) {
+  private ConfigFileReadResult readConfigFile(@Nullable PoundFarm last) {
     if (path.isEmpty()) {
-      return new ReadResult(null, null);
+      return new ConfigFileReadResult(null, null);
     }
     Path file = path.get();
     if (!Files.exists(file)) {
-      return new ReadResult(
+      return new ConfigFileReadResult(
           last,
-          WarningCatalogue.NO_CONFIGURATION.with(
+          WarningCatalogue.NO_CONFIGURATION.createWarning(
               "the Pound configuration file " + file + " does not exist"));
     }
     try {
-      return new ReadResult(PoundFarm.read(file, farm), null);
+      return new ConfigFileReadResult(PoundFarm.read(file, farm), null);
     } catch (FarmConfigException e) {
-      return new ReadResult(
-          last, WarningCatalogue.CONFIGURATION_ERROR.with(String.valueOf(e.getMessage())));
+      return new ConfigFileReadResult(
+          last, WarningCatalogue.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
     }
   }
 
   /** Switches to the configuration that the newly connected Pound process loaded. */
   synchronized void onConnected(Peer peer) {
     PoundFarm read = runningConfigs.configLoadedBy(peer);
-    connected = new ConnectedConfig(peer, read);
+    connected = new ConnectedPoundAndConfig(peer, read);
   }
 
   /** Returns the last valid configuration read from disk, or null if there is none. */
@@ -133,7 +133,7 @@ public final class FarmFile {
    * has connected.
    */
   public @Nullable PoundFarm running() {
-    ConnectedConfig now = connected;
+    ConnectedPoundAndConfig now = connected;
     return now == null ? null : now.farm();
   }
 
@@ -169,7 +169,7 @@ public final class FarmFile {
 
   /** Returns the current warnings about the farm's pound.cfg. */
   public List<Warning> warnings() {
-    ReadResult now = lastRead;
+    ConfigFileReadResult now = lastRead;
     List<Warning> all = new ArrayList<>();
     if (now.problem() != null) {
       all.add(now.problem());
@@ -178,7 +178,7 @@ public final class FarmFile {
     PoundFarm pending = pending();
     if (pending != null) {
       all.add(
-          WarningCatalogue.RESTART_PENDING.with(
+          WarningCatalogue.RESTART_PENDING.createWarning(
               "The services, backends or session settings in "
                   + pending.config().file()
                   + " have changed since Pound read the file. Restart Pound to apply the"
@@ -187,7 +187,7 @@ public final class FarmFile {
     PoundFarm known = farm();
     if (known != null && known.config().globalSessions()) {
       all.add(
-          WarningCatalogue.GLOBAL_SESSIONS.with(
+          WarningCatalogue.GLOBAL_SESSIONS.createWarning(
               path.map(Path::toString).orElse(farm)
                   + " has sticky sessions in global services (outside any listener). Pound does not"
                   + " report which service these sessions belong to, so they are lost at a"
@@ -201,7 +201,7 @@ public final class FarmFile {
    * configuration is unknown.
    */
   public Optional<Warning> unprepared() {
-    ConnectedConfig now = connected;
+    ConnectedPoundAndConfig now = connected;
     if (path.isEmpty() || now == null || now.farm() != null) {
       return Optional.empty();
     }
@@ -210,7 +210,7 @@ public final class FarmFile {
       return Optional.of(problem);
     }
     return Optional.of(
-        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.with(
+        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
             describeChangedFile(path.get(), now.peer())));
   }
 
@@ -232,7 +232,7 @@ public final class FarmFile {
     if (read != null) {
       return new Description(read.config(), null, "");
     }
-    ReadResult now = lastRead;
+    ConfigFileReadResult now = lastRead;
     if (now.problem() != null || now.farm() == null || path.isEmpty()) {
       String text =
           now.problem() == null ? "no pound.cfg is known for this farm" : now.problem().text();
@@ -244,7 +244,7 @@ public final class FarmFile {
 
   /** Returns the configuration that the given Pound process loaded, or null if unknown. */
   public synchronized @Nullable PoundFarm readBy(Peer peer) {
-    ConnectedConfig last = connected;
+    ConnectedPoundAndConfig last = connected;
     return last != null && last.peer().process().equals(peer.process())
         ? last.farm()
         : runningConfigs.configLoadedBy(peer);

@@ -49,7 +49,7 @@ final class FarmLabels {
    * @param lowPriority if true, this service is considered only if no service matches with normal
    *     priority
    */
-  private record LabelClaim(LabelledService service, boolean lowPriority) {}
+  private record ServiceMatchingLabel(LabelledService service, boolean lowPriority) {}
 
   /**
    * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
@@ -73,7 +73,7 @@ final class FarmLabels {
       this.listener = names.listener();
       this.service = names.service();
       this.port = HttpKey.FIRST_LABEL + names.port();
-      this.backendLabels = names.backends().stream().mapToLong(FarmLabels::hash).toArray();
+      this.backendLabels = names.backends().stream().mapToLong(FarmLabels::hashToLabel).toArray();
       for (int b = 0; b < backendLabels.length; b++) {
         Integer before = backendPositions.putIfAbsent(backendLabels[b], b);
         List<FarmConfig.Backend> all = config.backends();
@@ -109,7 +109,7 @@ final class FarmLabels {
   FarmLabels(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<LabelledService, List<ServiceKey>> texts = new LinkedHashMap<>();
-    Map<ServiceKey, List<LabelClaim>> owners = new HashMap<>();
+    Map<ServiceKey, List<ServiceMatchingLabel>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
       LabelledService service = new LabelledService(names, serviceConfig(config, names));
       int number = equal.merge(names.port() + " " + names.combinedIdentity(), 1, Integer::sum);
@@ -118,24 +118,26 @@ final class FarmLabels {
           .addAll(service.backendPositions.keySet());
       List<ServiceKey> own = texts.computeIfAbsent(service, s -> new ArrayList<>());
       for (PoundServiceIdentity.LabelCandidate text : names.labelCandidates(number)) {
-        ServiceKey label = new ServiceKey(service.port, hash(text.text()));
+        ServiceKey label = new ServiceKey(service.port, hashToLabel(text.text()));
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new LabelClaim(service, text.yieldsToUnnamedService()));
+            .add(new ServiceMatchingLabel(service, text.yieldsToUnnamedService()));
       }
     }
-    owners.forEach(this::resolveLabelOwner);
-    texts.forEach(this::assignLabel);
+    owners.forEach(this::assignLabelToServiceOrMarkAmbiguous);
+    texts.forEach(this::assignFirstUnambiguousLabel);
   }
 
   /**
    * Assigns a label (stable ID) to the only service that it matches, or marks the label as
    * ambiguous if it matches several services.
    */
-  private void resolveLabelOwner(ServiceKey label, List<LabelClaim> owners) {
-    List<LabelClaim> first = owners.stream().filter(owner -> !owner.lowPriority()).toList();
-    List<LabelClaim> count = first.isEmpty() ? owners : first;
+  private void assignLabelToServiceOrMarkAmbiguous(
+      ServiceKey label, List<ServiceMatchingLabel> owners) {
+    List<ServiceMatchingLabel> first =
+        owners.stream().filter(owner -> !owner.lowPriority()).toList();
+    List<ServiceMatchingLabel> count = first.isEmpty() ? owners : first;
     if (count.size() == 1) {
       byLabel.put(label, count.get(0).service());
     } else {
@@ -143,7 +145,7 @@ final class FarmLabels {
     }
   }
 
-  private void assignLabel(LabelledService service, List<ServiceKey> texts) {
+  private void assignFirstUnambiguousLabel(LabelledService service, List<ServiceKey> texts) {
     for (ServiceKey text : texts) {
       if (byLabel.get(text) == service) {
         service.label = text.service();
@@ -179,7 +181,7 @@ final class FarmLabels {
     return backendsByPort.getOrDefault(port, Set.of()).contains(backend);
   }
 
-  private static long hash(String text) {
+  private static long hashToLabel(String text) {
     try {
       byte[] digest =
           MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));

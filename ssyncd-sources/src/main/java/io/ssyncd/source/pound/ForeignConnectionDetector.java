@@ -43,7 +43,7 @@ final class ForeignConnectionDetector {
   }
 
   /** Starts watching a socket file. Returns null if the file's timestamps cannot be updated. */
-  static @Nullable ForeignConnectionDetector watch(Path socket) {
+  static @Nullable ForeignConnectionDetector startWatching(Path socket) {
     try {
       if (!readFileAttributes(socket).isOther() || LIBC.lutimes(socket.toString(), null) != 0) {
         throw new IOException("the socket file is a symbolic link or is not writable");
@@ -55,8 +55,8 @@ final class ForeignConnectionDetector {
     }
   }
 
-  /** Returns whether a program has connected since {@link #watch}. */
-  boolean wasDetected() {
+  /** Returns whether a program has connected since {@link #startWatching}. */
+  boolean hasOtherProgramConnected() {
     try {
       BasicFileAttributes now = readFileAttributes(socket);
       // A connection changes only the socket file's access time. If the modification time changed

@@ -161,7 +161,7 @@ public final class FrameDecoder {
     }
     int action = in.get(from + 5) & 0xff;
     int name = in.get(from + 6) & 0xff;
-    requireFarm(in, at, Math.min(name, end - at), name);
+    requireExpectedFarmName(in, at, Math.min(name, end - at), name);
     at += name;
     if (at > end) {
       return INCOMPLETE;
@@ -189,7 +189,7 @@ public final class FrameDecoder {
       frame = new Frame.Delete(readKey(in, at, action), in.getInt(at + 8) & HttpKey.MAX_ID);
       return keyAt + keyLength - from;
     }
-    int length = parseAddress(in, at, keyAt + keyLength, action);
+    int length = parseAddressAndLastAccess(in, at, keyAt + keyLength, action);
     return length == INCOMPLETE ? INCOMPLETE : length - from;
   }
 
@@ -197,7 +197,7 @@ public final class FrameDecoder {
    * Parses the address and last access time that follow the key, and sets {@link #frame}. Returns
    * the frame's end offset, or {@link #INCOMPLETE}.
    */
-  private int parseAddress(ByteBuffer in, int ids, int at, int action)
+  private int parseAddressAndLastAccess(ByteBuffer in, int ids, int at, int action)
       throws MalformedFrameException {
     int end = in.limit();
     if (at + 1 > end) {
@@ -242,7 +242,7 @@ public final class FrameDecoder {
     }
   }
 
-  private void requireFarm(ByteBuffer in, int at, int availableBytes, int length)
+  private void requireExpectedFarmName(ByteBuffer in, int at, int availableBytes, int length)
       throws MalformedFrameException {
     boolean same = length == farmBytes.length;
     for (int i = 0; same && i < availableBytes; i++) {

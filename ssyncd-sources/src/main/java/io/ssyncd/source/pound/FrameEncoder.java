@@ -66,9 +66,9 @@ public final class FrameEncoder {
    */
   public static int write(HttpSession session, ByteBuffer to) {
     HttpKey key = session.key();
-    requireText("key", key.key());
-    requireText("address", session.address());
-    requireIds(key, session.backend());
+    requireValidPoundString("key", key.key());
+    requireValidPoundString("address", session.address());
+    requireIdsWithinPoundLimit(key, session.backend());
     int from = writeHeader(PoundFrameFormat.ACTION_WRITE, key.farm(), to);
     writeIds(key.listener(), key.service(), session.backend(), to);
     writeCString(key.key(), to);
@@ -90,7 +90,7 @@ public final class FrameEncoder {
     return true;
   }
 
-  private static void requireText(String what, Bytes bytes) {
+  private static void requireValidPoundString(String what, Bytes bytes) {
     if (!fits(bytes)) {
       throw new IllegalArgumentException(
           "Pound cannot accept this "
@@ -101,7 +101,7 @@ public final class FrameEncoder {
     }
   }
 
-  private static void requireIds(HttpKey key, long backend) {
+  private static void requireIdsWithinPoundLimit(HttpKey key, long backend) {
     if (key.listener() > MAX_ID || key.service() > MAX_ID || backend > MAX_ID) {
       throw new IllegalArgumentException(
           key

@@ -46,7 +46,7 @@ final class LoadedPoundConfigTracker {
    * One version of pound.cfg, with the time it took effect and the time it was last seen on disk.
    */
   private record ConfigVersion(PoundFarm farm, Instant from, Instant lastSeen) {
-    boolean wasCurrentAt(long ms, long slackMs, boolean stillCurrent) {
+    boolean wasOnDiskAt(long ms, long slackMs, boolean stillCurrent) {
       return from.toEpochMilli() <= ms + slackMs
           && (stillCurrent || ms + START_SLACK_MS <= lastSeen.toEpochMilli());
     }
@@ -65,7 +65,7 @@ final class LoadedPoundConfigTracker {
     boolean untouched =
         before != null
             && newestIsCurrent
-            && !now.lastChanged().isAfter(before.lastSeen())
+            && !now.configChangeTime().isAfter(before.lastSeen())
             && before.farm().isEquivalentTo(now);
     if (untouched) {
       versions.removeFirst();
@@ -78,8 +78,9 @@ final class LoadedPoundConfigTracker {
     // The file's change time normally tells when this version of pound.cfg took effect. That time
     // is too early if a symlink was switched to an older file. In that case, use the time at which
     // the previous version was last seen on disk.
-    boolean older = before != null && now.lastChanged().isBefore(before.lastSeen());
-    versions.addFirst(new ConfigVersion(now, older ? before.lastSeen() : now.lastChanged(), at));
+    boolean older = before != null && now.configChangeTime().isBefore(before.lastSeen());
+    versions.addFirst(
+        new ConfigVersion(now, older ? before.lastSeen() : now.configChangeTime(), at));
     newestIsCurrent = true;
   }
 
@@ -131,7 +132,7 @@ final class LoadedPoundConfigTracker {
   private @Nullable PoundFarm findConfigOnDiskAt(long ms, long slackMs) {
     boolean stillCurrent = newestIsCurrent;
     for (ConfigVersion text : versions) {
-      if (text.wasCurrentAt(ms, slackMs, stillCurrent)) {
+      if (text.wasOnDiskAt(ms, slackMs, stillCurrent)) {
         return text.farm();
       }
       stillCurrent = false;

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.source.pound.PoundState.Part;
+import io.ssyncd.source.pound.PoundState.ComponentPosition;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -51,10 +51,10 @@ public final class MaintenanceLink {
     this.poundctl = new Poundctl(tool, link.config().maxSessions());
     this.file =
         stateDirectory.map(directory -> directory.resolve(link.config().farm() + ".maintenance"));
-    file.ifPresent(this::loadSaved);
+    file.ifPresent(this::loadSavedOverrides);
   }
 
-  private void loadSaved(Path from) {
+  private void loadSavedOverrides(Path from) {
     try {
       overrides = Bytes.of(Files.readAllBytes(from));
     } catch (NoSuchFileException e) {
@@ -130,7 +130,7 @@ public final class MaintenanceLink {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastProcess(), now.encode());
       }
-      failure = now.isComplete() ? null : tooManyOverridesWarning();
+      failure = now.isUntruncated() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
       recordFailure("cannot read which services and backends are disabled in Pound", e);
     }
@@ -154,7 +154,8 @@ public final class MaintenanceLink {
     }
     List<String> changed = new ArrayList<>();
     try {
-      for (Map.Entry<Part, Boolean> each : requiredChanges(farm, encodedOverrides).entrySet()) {
+      for (Map.Entry<ComponentPosition, Boolean> each :
+          requiredChanges(farm, encodedOverrides).entrySet()) {
         poundctl.run(PoundOverrides.poundctlArguments(each.getKey(), each.getValue()));
         changed.add((each.getValue() ? "disabled " : "enabled ") + farm.displayName(each.getKey()));
       }
@@ -184,7 +185,7 @@ public final class MaintenanceLink {
     }
   }
 
-  private Map<Part, Boolean> requiredChanges(PoundFarm farm, Bytes encodedOverrides)
+  private Map<ComponentPosition, Boolean> requiredChanges(PoundFarm farm, Bytes encodedOverrides)
       throws IOException, InterruptedException {
     return PoundOverrides.decode(encodedOverrides)
         .requiredChanges(farm, poundctl.readDisabledState());
@@ -207,7 +208,7 @@ public final class MaintenanceLink {
   }
 
   private Warning tooManyOverridesWarning() {
-    return WarningCatalogue.MAINTENANCE_UNKNOWN.with(
+    return WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
         "Farm "
             + link.config().farm()
             + ": more than "
@@ -218,7 +219,7 @@ public final class MaintenanceLink {
 
   private void recordFailure(String problem, IOException e) {
     Warning now =
-        WarningCatalogue.MAINTENANCE_UNKNOWN.with(
+        WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
             "Farm " + link.config().farm() + ": " + problem + ": " + e.getMessage());
     if (!now.equals(failure)) {
       log.warn(now.text());

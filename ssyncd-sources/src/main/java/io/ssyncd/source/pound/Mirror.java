@@ -184,7 +184,7 @@ public final class Mirror {
 
   private void storeSession(Mirrored session) {
     buffer.clear();
-    session.write(buffer);
+    session.encodeTo(buffer);
     boolean unused =
         sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
   }
@@ -193,7 +193,7 @@ public final class Mirror {
    * Applies {@code change} to the replication state of a stored session. That state records which
    * version of the session was replicated or skipped. Does nothing if the session no longer exists.
    */
-  synchronized void update(HttpKey key, Consumer<Mirrored> change) {
+  synchronized void updateReplicationState(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);
     if (now != null) {
       change.accept(now);

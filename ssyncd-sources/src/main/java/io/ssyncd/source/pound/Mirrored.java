@@ -47,13 +47,13 @@ public final class Mirrored {
     this.notAdopted = before == null ? null : before.notAdopted;
   }
 
-  /** Decodes a session that {@link #write} encoded. */
+  /** Decodes a session that {@link #encodeTo} encoded. */
   Mirrored(Mirror mirror, String farm, ByteBuffer from) {
     this.mirror = mirror;
     long listener = from.getInt() & U32;
     long service = from.getInt() & U32;
     HttpKey key = new HttpKey(farm, listener, service, readBytes(from));
-    this.session = readValue(key, from);
+    this.session = readBackendAndLastAccess(key, from);
     this.reported = readOptionalVersion(from);
     this.notAdopted = readOptionalVersion(from);
     this.generation = from.getLong();
@@ -88,7 +88,7 @@ public final class Mirrored {
 
   void setLastReplicated(@Nullable HttpSession replicated) {
     reported = replicated;
-    mirror.update(session.key(), now -> now.reported = replicated);
+    mirror.updateReplicationState(session.key(), now -> now.reported = replicated);
   }
 
   /**
@@ -101,12 +101,12 @@ public final class Mirrored {
 
   void setVersionSkippedByLeader(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
-    mirror.update(session.key(), now -> now.notAdopted = skippedVersion);
+    mirror.updateReplicationState(session.key(), now -> now.notAdopted = skippedVersion);
   }
 
-  void write(ByteBuffer to) {
+  void encodeTo(ByteBuffer to) {
     writeKey(session.key(), to);
-    writeValue(session, to);
+    writeBackendAndLastAccess(session, to);
     writeOptionalVersion(reported, to);
     writeOptionalVersion(notAdopted, to);
     to.putLong(generation);
@@ -117,7 +117,7 @@ public final class Mirrored {
     writeBytes(key.key(), to);
   }
 
-  private static void writeValue(HttpSession of, ByteBuffer to) {
+  private static void writeBackendAndLastAccess(HttpSession of, ByteBuffer to) {
     to.putInt((int) of.backend());
     writeBytes(of.address(), to);
     to.putLong(of.lastAccessMs());
@@ -128,7 +128,7 @@ public final class Mirrored {
       to.put((byte) (other == null ? 0 : 1));
     } else {
       to.put((byte) 2);
-      writeValue(other, to);
+      writeBackendAndLastAccess(other, to);
     }
   }
 
@@ -137,7 +137,7 @@ public final class Mirrored {
     bytes.writeTo(to);
   }
 
-  private static HttpSession readValue(HttpKey key, ByteBuffer from) {
+  private static HttpSession readBackendAndLastAccess(HttpKey key, ByteBuffer from) {
     long backend = from.getInt() & U32;
     Bytes address = readBytes(from);
     return new HttpSession(key, backend, address, from.getLong());
@@ -147,7 +147,7 @@ public final class Mirrored {
     return switch (from.get()) {
       case 0 -> null;
       case 1 -> session;
-      default -> readValue(session.key(), from);
+      default -> readBackendAndLastAccess(session.key(), from);
     };
   }
 

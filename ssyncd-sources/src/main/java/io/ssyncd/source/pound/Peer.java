@@ -34,7 +34,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   static Peer identify(PoundSocket socket, Path path, PoundUserCheck owner) throws IOException {
     Credentials credentials = socket.peerCredentials();
     int uid = credentials.getUid();
-    if (!owner.allows(uid)) {
+    if (!owner.isTrustedUid(uid)) {
       throw new LinkException(
           WarningCatalogue.POUND_PEER_REFUSED.code(),
           "refusing to use "

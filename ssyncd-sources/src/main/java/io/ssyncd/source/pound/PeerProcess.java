@@ -42,7 +42,9 @@ public record PeerProcess(long pid, long startTicks) {
    * Returns the process that currently has the PID, or empty if there is none or it is a zombie.
    */
   static Optional<PeerProcess> findRunning(long pid) {
-    return Stat.of(pid).filter(Stat::isAlive).map(stat -> new PeerProcess(pid, stat.startTicks()));
+    return ProcStatEntry.readForPid(pid)
+        .filter(ProcStatEntry::isAlive)
+        .map(stat -> new PeerProcess(pid, stat.startTicks()));
   }
 
   /** Returns whether this process still exists and is visible in {@code /proc}. */
@@ -52,7 +54,7 @@ public record PeerProcess(long pid, long startTicks) {
 
   /** Returns whether a signal or a debugger has stopped this process. */
   boolean isStopped() {
-    return Stat.of(pid)
+    return ProcStatEntry.readForPid(pid)
         .filter(stat -> stat.startTicks() == startTicks)
         .filter(stat -> stat.state() == 'T' || stat.state() == 't')
         .isPresent();
@@ -65,7 +67,7 @@ public record PeerProcess(long pid, long startTicks) {
    *     has exited
    */
   Optional<Long> configReadTimeMs() {
-    List<Stat> line = forkAncestry();
+    List<ProcStatEntry> line = forkAncestry();
     if (line.isEmpty()) {
       return Optional.empty();
     }
@@ -106,12 +108,15 @@ public record PeerProcess(long pid, long startTicks) {
    * Returns the chain of forked processes from Pound's monitor down to this process, or an empty
    * list if this process has exited.
    */
-  private List<Stat> forkAncestry() {
-    Deque<Stat> line = new ArrayDeque<>();
-    Stat.of(pid).filter(stat -> stat.startTicks() == startTicks).ifPresent(line::add);
+  private List<ProcStatEntry> forkAncestry() {
+    Deque<ProcStatEntry> line = new ArrayDeque<>();
+    ProcStatEntry.readForPid(pid)
+        .filter(stat -> stat.startTicks() == startTicks)
+        .ifPresent(line::add);
     while (!line.isEmpty() && line.size() <= MAX_ANCESTORS) {
-      Stat eldest = line.getFirst();
-      Optional<Stat> parent = Stat.of(eldest.parent()).filter(eldest::isForkOf);
+      ProcStatEntry eldest = line.getFirst();
+      Optional<ProcStatEntry> parent =
+          ProcStatEntry.readForPid(eldest.parent()).filter(eldest::isForkOf);
       if (parent.isEmpty()) {
         break;
       }
@@ -139,8 +144,8 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /** The relevant fields of {@code /proc/PID/stat}. */
-  private record Stat(long pid, String name, char state, long parent, long startTicks) {
-    static Optional<Stat> of(long pid) {
+  private record ProcStatEntry(long pid, String name, char state, long parent, long startTicks) {
+    static Optional<ProcStatEntry> readForPid(long pid) {
       if (pid <= 0) {
         return Optional.empty();
       }
@@ -152,7 +157,7 @@ public record PeerProcess(long pid, long startTicks) {
         String name = line.substring(line.indexOf('(') + 1, close);
         String[] rest = line.substring(close + 2).split(" ", 22);
         return Optional.of(
-            new Stat(
+            new ProcStatEntry(
                 pid, name, rest[0].charAt(0), Long.parseLong(rest[1]), Long.parseLong(rest[19])));
       } catch (IOException | RuntimeException e) {
         return Optional.empty(); // The process has exited, or this user may not inspect it.
@@ -167,7 +172,7 @@ public record PeerProcess(long pid, long startTicks) {
      * Returns whether both processes have the same name and command line, as after a fork without
      * an exec.
      */
-    boolean isForkOf(Stat other) {
+    boolean isForkOf(ProcStatEntry other) {
       return name.equals(other.name) && Arrays.equals(commandLine(pid), commandLine(other.pid));
     }
 

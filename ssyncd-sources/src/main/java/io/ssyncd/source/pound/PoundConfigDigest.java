@@ -23,7 +23,7 @@ final class PoundConfigDigest {
   private final List<String> pendingServices = new ArrayList<>();
 
   /** Adds a listener. Must be called after its services have been added. */
-  void endListener(int port) {
+  void addListenerWithPendingServices(int port) {
     services.add("listener " + port);
     pendingServices.forEach(service -> services.add("port " + port + "\n" + service));
     pendingServices.clear();
@@ -42,20 +42,20 @@ final class PoundConfigDigest {
     if (service.keepsSessions()) {
       lines.add("session " + service.type() + " " + service.ttl().toSeconds() + " " + id);
       SortedSet<String> backends = new TreeSet<>();
-      service.backends().forEach(backend -> backends.add(backendLine(backend)));
+      service.backends().forEach(backend -> backends.add(formatBackendForDigest(backend)));
       lines.addAll(backends);
     }
     pendingServices.add(String.join("\n", lines));
   }
 
-  private static String backendLine(Backend backend) {
+  private static String formatBackendForDigest(Backend backend) {
     return "backend "
         + PoundServiceIdentity.backendIdentity(backend, "")
         + (backend.disabled() ? " disabled" : "");
   }
 
   /** Records that the service that was just added belongs to no listener. */
-  void endGlobalService() {
+  void addPendingServiceAsGlobal() {
     services.addAll(pendingServices);
     pendingServices.clear();
   }

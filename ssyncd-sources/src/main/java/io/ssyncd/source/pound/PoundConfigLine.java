@@ -99,7 +99,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
    * Returns whether the argument is 1. Accepts any other argument, because other Pound releases may
    * use a different syntax.
    */
-  boolean isArgumentOne() {
+  boolean isArgumentEqualToOne() {
     return argumentText().equals("1");
   }
 
@@ -113,7 +113,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
   }
 
   /** Decodes text that was read as ISO-8859-1 again, as UTF-8. */
-  static String decodeAsUtf8(String text) {
+  static String reinterpretLatin1AsUtf8(String text) {
     return new String(text.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
   }
 

@@ -115,7 +115,7 @@ final class PoundConfigLineReader {
   /**
    * Returns the lines read so far that affect sessions, as one configuration file without includes.
    */
-  String sessionRelevantText() {
+  String configLinesAffectingSessions() {
     return sessionLines.toString();
   }
 
@@ -143,7 +143,7 @@ final class PoundConfigLineReader {
 
   private Path resolveIncludePath(PoundConfigLine line) throws FarmConfigException {
     try {
-      return main.resolveSibling(PoundConfigLine.decodeAsUtf8(line.quotedArgument()));
+      return main.resolveSibling(PoundConfigLine.reinterpretLatin1AsUtf8(line.quotedArgument()));
     } catch (InvalidPathException e) {
       throw line.syntaxError(
           line.directive() + " must be followed by a valid path: " + e.getReason());
@@ -268,9 +268,9 @@ final class PoundConfigLineReader {
 
   private void recordFileTimes(Path path) throws IOException {
     Instant modified = Files.getLastModifiedTime(path).toInstant();
-    newest = latest(newest, modified);
-    changed = latest(changed, modified);
-    changed = latest(changed, changeTime(path));
+    newest = laterOf(newest, modified);
+    changed = laterOf(changed, modified);
+    changed = laterOf(changed, changeTime(path));
     recordSymlinkTimes(path.toAbsolutePath(), 0);
   }
 
@@ -281,7 +281,7 @@ final class PoundConfigLineReader {
   private void recordSymlinkTimes(Path path, int followed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
       if (Files.isSymbolicLink(part) && followed < MAX_LINKS) {
-        changed = latest(changed, changeTime(part, LinkOption.NOFOLLOW_LINKS));
+        changed = laterOf(changed, changeTime(part, LinkOption.NOFOLLOW_LINKS));
         recordSymlinkTimes(part.resolveSibling(Files.readSymbolicLink(part)), followed + 1);
       }
     }
@@ -291,7 +291,7 @@ final class PoundConfigLineReader {
     return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
   }
 
-  private static Instant latest(Instant one, Instant other) {
+  private static Instant laterOf(Instant one, Instant other) {
     return one.isAfter(other) ? one : other;
   }
 

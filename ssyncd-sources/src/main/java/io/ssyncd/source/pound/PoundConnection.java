@@ -141,7 +141,9 @@ public final class PoundConnection {
     while (!stopRequested && !sender.isFrameTruncated()) {
       DumpEndDetector activeDump = dump;
       int ready =
-          socket.readerQueue().awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
+          socket
+              .socketQueueForReaderThread()
+              .awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
       int bytes = 0;
       if (ready != 0) {
         bytes = socket.read(buffer.clear());
@@ -158,7 +160,8 @@ public final class PoundConnection {
       if (activeDump != null && !advanceDump(activeDump, bytes, onDump)) {
         return;
       }
-      if (sender.isStalled() && socket.readerQueue().sendQueueBytes().orElse(0) == 0) {
+      if (sender.isStalled()
+          && socket.socketQueueForReaderThread().sendQueueBytes().orElse(0) == 0) {
         sender.clearStalled();
       }
     }
@@ -166,7 +169,7 @@ public final class PoundConnection {
 
   private boolean advanceDump(DumpEndDetector activeDump, int bytes, DumpHandler onDump)
       throws IOException {
-    Dump done = activeDump.advance(bytes, System.nanoTime(), wire);
+    Dump done = activeDump.advanceAndReturnCompletedDump(bytes, System.nanoTime(), wire);
     if (done == null) {
       return true;
     }
@@ -188,7 +191,7 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt sendQueueBytes() {
-      OptionalInt now = socket.readerQueue().sendQueueBytes();
+      OptionalInt now = socket.socketQueueForReaderThread().sendQueueBytes();
       if (now.orElse(Integer.MAX_VALUE) < lastUnsent) {
         progressNanos = System.nanoTime();
       }
@@ -198,12 +201,12 @@ public final class PoundConnection {
 
     @Override
     public OptionalInt receiveQueueBytes() {
-      return socket.readerQueue().receiveQueueBytes();
+      return socket.socketQueueForReaderThread().receiveQueueBytes();
     }
 
     @Override
     public boolean isPeerClosed() {
-      return (socket.readerQueue().awaitReadable(0) & SocketQueue.HUNG_UP) != 0;
+      return (socket.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP) != 0;
     }
 
     @Override
@@ -219,7 +222,7 @@ public final class PoundConnection {
    * @return whether the frame was sent
    */
   boolean pingIfIdle(Duration idle) throws IOException {
-    return dump == null && sender.tryPing(idle);
+    return dump == null && sender.sendPingIfIdle(idle);
   }
 
   /**
@@ -266,7 +269,7 @@ public final class PoundConnection {
    * Writes a dummy session and then calls {@link #dump}. The result shows whether Pound sends
    * session events.
    */
-  public Dump dumpWithCanary() throws IOException, InterruptedException {
+  public Dump dumpAndCheckEventDelivery() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
   }
 
@@ -293,12 +296,12 @@ public final class PoundConnection {
    * @throws IOException in the same cases as {@link #send}
    */
   public void awaitTaken() throws IOException, InterruptedException {
-    if (sender.awaitReceived()) {
+    if (sender.awaitPoundReadAllData()) {
       // Pause before sending the marker, a frame that Pound ignores, so that Pound does not read
       // the marker in the same recv call as the preceding data.
       TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
-      sender.awaitReceived();
+      sender.awaitPoundReadAllData();
     }
   }
 

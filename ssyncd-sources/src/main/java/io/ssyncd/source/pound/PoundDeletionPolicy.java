@@ -36,7 +36,7 @@ final class PoundDeletionPolicy {
     HostClock clock = link.config().clock();
     boolean expired = last != null && link.farm().isExpired(last, clock);
     if (!expired && mayHaveExpiredByClockStep(key, last, clock)) {
-      pendingDeletions.countDiscarded();
+      pendingDeletions.incrementDiscardedCount();
       return false;
     }
     long due = clock.steadyMillis() + (expired ? 0 : link.config().deleteHold().toMillis());
@@ -65,7 +65,7 @@ final class PoundDeletionPolicy {
    */
   void discardIfServiceEmptied(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
-    if (pendingDeletions.unreportedCount(service) > 0 && wasServiceEmptied(key, service)) {
+    if (pendingDeletions.unsubmittedDeletionCount(service) > 0 && wasServiceEmptied(key, service)) {
       pendingDeletions.discardUnsubmittedDeletions(service);
     }
   }
@@ -83,12 +83,13 @@ final class PoundDeletionPolicy {
     if (link.mirror().size(service) > 0) {
       return false;
     }
-    Set<Long> enabled = enabledBackends(key);
-    return pendingDeletions.unreportedCount(service) > 1
-        || (!enabled.isEmpty() && pendingDeletions.affectedBackends(service).containsAll(enabled));
+    Set<Long> enabled = enabledBackendsOfService(key);
+    return pendingDeletions.unsubmittedDeletionCount(service) > 1
+        || (!enabled.isEmpty()
+            && pendingDeletions.backendsOfDeletedSessions(service).containsAll(enabled));
   }
 
-  private Set<Long> enabledBackends(HttpKey key) {
+  private Set<Long> enabledBackendsOfService(HttpKey key) {
     Set<Long> ids = new TreeSet<>();
     FarmConfig.Service service = link.farm().findService(key);
     if (service != null) {

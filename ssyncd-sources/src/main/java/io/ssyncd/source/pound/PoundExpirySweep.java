@@ -45,7 +45,7 @@ final class PoundExpirySweep {
    * Returns how many sessions were kept because a forward clock step may have made them look
    * expired.
    */
-  int countPostponedByClockStep() {
+  int sessionsKeptAfterClockStepCount() {
     return sparedByClockStep;
   }
 
@@ -56,7 +56,7 @@ final class PoundExpirySweep {
     List<HttpKey> keys = new ArrayList<>();
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (hasExceededTtl(session) && isStillExpired(session.key())) {
+      if (hasExceededTtl(session) && isExpiredOrAbsentInLocalPound(session.key())) {
         keys.add(session.key());
         if (keys.size() >= MAX_REMOVALS) {
           break;
@@ -71,7 +71,7 @@ final class PoundExpirySweep {
    * false if the local Pound has reported a more recent use of the session, which may not be
    * replicated yet.
    */
-  boolean isStillExpired(HttpKey key) {
+  boolean isExpiredOrAbsentInLocalPound(HttpKey key) {
     HttpKey localKey = toPoundKey(key);
     HttpSession reported = localKey == null ? null : mirror.get(localKey);
     return reported == null || farm.running() != null && hasExceededTtl(reported);

@@ -112,11 +112,11 @@ public final class PoundFarm {
     return config;
   }
 
-  String sessionRelevantText() {
+  String configLinesAffectingSessions() {
     return sessionRelevantText;
   }
 
-  Instant lastChanged() {
+  Instant configChangeTime() {
     return lastChanged;
   }
 
@@ -134,7 +134,7 @@ public final class PoundFarm {
    * Returns the label (stable ID) of the listener at the given position, which is derived from its
    * port.
    */
-  long portLabel(int listener) {
+  long listenerStableId(int listener) {
     String name = config.listeners().get(listener).name();
     return HttpKey.FIRST_LABEL + Long.parseLong(name.substring(name.lastIndexOf(':') + 1));
   }
@@ -146,7 +146,7 @@ public final class PoundFarm {
    */
   boolean hasSingleListenerOn(long portLabel) {
     return IntStream.range(0, config.listeners().size())
-            .filter(listener -> portLabel(listener) == portLabel)
+            .filter(listener -> listenerStableId(listener) == portLabel)
             .count()
         == 1;
   }
@@ -163,7 +163,7 @@ public final class PoundFarm {
    * Returns whether pound.cfg marks the service or backend as disabled. Always false for a
    * listener.
    */
-  boolean isDisabled(PoundState.Part part) {
+  boolean isDisabled(PoundState.ComponentPosition part) {
     return part.backend() >= 0
         ? config
             .listeners()
@@ -183,8 +183,8 @@ public final class PoundFarm {
   }
 
   /** Returns a human-readable name for a listener, service or backend. */
-  String displayName(PoundState.Part part) {
-    String port = "port " + (portLabel(part.listener()) - HttpKey.FIRST_LABEL);
+  String displayName(PoundState.ComponentPosition part) {
+    String port = "port " + (listenerStableId(part.listener()) - HttpKey.FIRST_LABEL);
     if (part.service() < 0) {
       return port;
     }
@@ -233,7 +233,9 @@ public final class PoundFarm {
    */
   boolean mayBelongToGlobalService(HttpSession reported) {
     HttpKey key = reported.key();
-    if (globalBackends.isEmpty() || !isFirstService(key) || reported.backend() != 0) {
+    if (globalBackends.isEmpty()
+        || !isFirstServiceOfFirstListener(key)
+        || reported.backend() != 0) {
       return false;
     }
     Service first = config.service(key);
@@ -246,12 +248,12 @@ public final class PoundFarm {
   /** Returns whether the deleted session may belong to a service outside any listener. */
   boolean mayBelongToGlobalService(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
-        && isFirstService(deleted.key())
+        && isFirstServiceOfFirstListener(deleted.key())
         && deleted.backend() == 0
         && (known == null || known.backend() != 0);
   }
 
-  private static boolean isFirstService(HttpKey key) {
+  private static boolean isFirstServiceOfFirstListener(HttpKey key) {
     return key.listener() == 0 && key.service() == 0;
   }
 
@@ -314,7 +316,7 @@ public final class PoundFarm {
    * label is the service's preferred one, or if the label matches no service. False if the key uses
    * pound.cfg positions instead of labels.
    */
-  boolean hasCurrentLabel(HttpKey key) {
+  boolean isServiceLabelUpToDate(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }
@@ -364,7 +366,7 @@ public final class PoundFarm {
     return ShownPlace.describeLocalService(
         listener,
         service,
-        portLabel(listener) - HttpKey.FIRST_LABEL,
+        listenerStableId(listener) - HttpKey.FIRST_LABEL,
         config.listeners().get(listener).services().get(service).name());
   }
 

@@ -105,9 +105,9 @@ final class PoundFrameHandler {
       onSession(
           time.toClusterTime(add.session()),
           activeDump,
-          activeDump != null ? Origin.DUMP : Origin.EVENT);
+          activeDump != null ? SessionReportOrigin.DUMP : SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Update update) {
-      onSession(time.toClusterTime(update.session()), activeDump, Origin.EVENT);
+      onSession(time.toClusterTime(update.session()), activeDump, SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       onDeletion(delete, activeDump);
     } else {
@@ -115,7 +115,8 @@ final class PoundFrameHandler {
     }
   }
 
-  private void onSession(HttpSession session, @Nullable DumpEndDetector activeDump, Origin origin) {
+  private void onSession(
+      HttpSession session, @Nullable DumpEndDetector activeDump, SessionReportOrigin origin) {
     if (CanarySession.isCanary(session.key())) {
       if (activeDump != null) {
         activeDump.onCanary(session.key());
@@ -140,7 +141,7 @@ final class PoundFrameHandler {
     }
     Mirrored mirrored = mirror.put(session, generation.get());
     if (mirrored != null) {
-      listener.onSessionReported(mirrored, origin == Origin.DUMP);
+      listener.onSessionReported(mirrored, origin == SessionReportOrigin.DUMP);
     }
   }
 
@@ -156,7 +157,8 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanary(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      classifyDeletion(reported == null ? null : reported.session(), sent.remove(key));
+      recordDeletionAsEarlyOrExpired(
+          reported == null ? null : reported.session(), sent.remove(key));
       notifyDeleted(key);
     }
   }
@@ -166,7 +168,8 @@ final class PoundFrameHandler {
    * That schedule decides when to request the next session dump. An unknown session counts as
    * expired, because ssyncd forgets written sessions once they expire.
    */
-  private void classifyDeletion(@Nullable HttpSession reported, @Nullable HttpSession written) {
+  private void recordDeletionAsEarlyOrExpired(
+      @Nullable HttpSession reported, @Nullable HttpSession written) {
     if (isUnexpired(reported) || isUnexpired(written)) {
       readBack.onSessionDeletedBeforeExpiry();
     } else {
@@ -179,7 +182,7 @@ final class PoundFrameHandler {
   }
 
   /** Whether Pound sent a session as part of a dump or because it changed. */
-  private enum Origin {
+  private enum SessionReportOrigin {
     DUMP,
     EVENT
   }

@@ -34,7 +34,7 @@ final class PoundFrameSender {
     this.config = config;
     this.socket = socket;
     this.atomicWriteBytes = socket.maxAtomicWriteBytes();
-    this.queue = socket.newSenderQueue();
+    this.queue = socket.newSocketQueueForSenderThread();
   }
 
   /** Returns the largest write that the kernel does not split. */
@@ -88,19 +88,19 @@ final class PoundFrameSender {
   void send(ByteBuffer frames) throws IOException, InterruptedException {
     sendLock.lockInterruptibly();
     try {
-      send(frames, config.answerTimeout(), OnInterrupt.THROW);
+      send(frames, config.answerTimeout(), InterruptPolicy.THROW);
     } finally {
       sendLock.unlock();
     }
   }
 
-  private void send(ByteBuffer frames, Duration timeout, OnInterrupt onInterrupt)
+  private void send(ByteBuffer frames, Duration timeout, InterruptPolicy onInterrupt)
       throws IOException, InterruptedException {
     int from = frames.position();
     long waitingSince = System.nanoTime();
     while (frames.hasRemaining()) {
       boolean begun = frames.position() > from;
-      if (onInterrupt == OnInterrupt.THROW && !begun && Thread.interrupted()) {
+      if (onInterrupt == InterruptPolicy.THROW && !begun && Thread.interrupted()) {
         throw new InterruptedException();
       }
       if (!open) {
@@ -129,7 +129,7 @@ final class PoundFrameSender {
    * @throws IOException if the connection closed, or Pound read nothing for {@link
    *     PoundLinkConfig#answerTimeout}
    */
-  boolean awaitReceived() throws IOException, InterruptedException {
+  boolean awaitPoundReadAllData() throws IOException, InterruptedException {
     int minUnsent = Integer.MAX_VALUE;
     long waitingSince = System.nanoTime();
     while (true) {
@@ -180,7 +180,7 @@ final class PoundFrameSender {
     sendLock.lock();
     try {
       encoding.accept(controlBuffer.clear());
-      send(controlBuffer.flip(), config.closeTimeout(), OnInterrupt.CONTINUE);
+      send(controlBuffer.flip(), config.closeTimeout(), InterruptPolicy.CONTINUE);
     } catch (InterruptedException e) {
       throw new AssertionError("an uninterruptible send was interrupted", e);
     } finally {
@@ -208,7 +208,7 @@ final class PoundFrameSender {
   }
 
   /** Sends a ping if nothing was sent within {@code idle}, and returns whether it did. */
-  boolean tryPing(Duration idle) throws IOException {
+  boolean sendPingIfIdle(Duration idle) throws IOException {
     if (!sendLock.tryLock()) {
       return false;
     }
@@ -237,7 +237,7 @@ final class PoundFrameSender {
   }
 
   /** How a send reacts if its thread is interrupted before the first byte is written. */
-  private enum OnInterrupt {
+  private enum InterruptPolicy {
     THROW,
     CONTINUE
   }

@@ -50,7 +50,7 @@ final class PoundGracefulClose {
    */
   void close(PoundSocket first, boolean frameTruncated) {
     try (first) {
-      if ((first.readerQueue().awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
+      if ((first.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
         return;
       }
       if (frameTruncated) {
@@ -92,7 +92,7 @@ final class PoundGracefulClose {
       if (bytesOnFirst < 0 || bytesOnSecond < 0) {
         return; // Pound has closed the connection or exited.
       }
-      OptionalInt unsent = second.readerQueue().sendQueueBytes();
+      OptionalInt unsent = second.socketQueueForReaderThread().sendQueueBytes();
       long now = System.nanoTime();
       if (bytesOnFirst + bytesOnSecond > 0 || (unsent.isPresent() && unsent.getAsInt() != 0)) {
         quietSince = 0;
@@ -123,7 +123,7 @@ final class PoundGracefulClose {
    * stream.
    */
   private int drain(PoundSocket socket, int waitMs) throws IOException {
-    if (socket.readerQueue().awaitReadable(waitMs) == 0) {
+    if (socket.socketQueueForReaderThread().awaitReadable(waitMs) == 0) {
       return 0;
     }
     scratch.clear();

@@ -30,7 +30,7 @@ sealed interface PoundKeyScheme {
   @Nullable HttpSession findReplicated(TableView table, HttpKey positions);
 
   /** Replicates sessions unchanged, with Pound's positional IDs. */
-  record Positions() implements PoundKeyScheme {
+  record PositionBasedKeyScheme() implements PoundKeyScheme {
     @Override
     public Optional<HttpKey> toReplicatedKey(HttpKey positions) {
       return Optional.of(positions);
@@ -48,7 +48,7 @@ sealed interface PoundKeyScheme {
   }
 
   /** Replicates sessions with labels (stable IDs) derived from Pound's running configuration. */
-  record Labels(PoundFarm farm) implements PoundKeyScheme {
+  record StableIdKeyScheme(PoundFarm farm) implements PoundKeyScheme {
     @Override
     public Optional<HttpKey> toReplicatedKey(HttpKey positions) {
       return farm.labelled(positions);

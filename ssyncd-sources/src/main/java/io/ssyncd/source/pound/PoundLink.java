@@ -93,7 +93,7 @@ public final class PoundLink implements AutoCloseable {
    * Returns the converter between Pound's timestamps and the clock that the cluster's members
    * share.
    */
-  public PoundTime time() {
+  public PoundTime timestampConverter() {
     return time;
   }
 
@@ -163,7 +163,9 @@ public final class PoundLink implements AutoCloseable {
    */
   public boolean isUnwritten() {
     PoundConnection now = connection;
-    return now != null && (!now.peer().process().equals(lastWrittenProcess) || time.needsRewrite());
+    return now != null
+        && (!now.peer().process().equals(lastWrittenProcess)
+            || time.needsSessionRewriteAfterClockStep());
   }
 
   /** Returns the most recently connected Pound process, or null if there was none. */
@@ -203,7 +205,7 @@ public final class PoundLink implements AutoCloseable {
     }
     if (deafPause(now).isZero()) {
       try {
-        Dump unused = now.dumpWithCanary();
+        Dump unused = now.dumpAndCheckEventDelivery();
       } catch (IOException e) {
         log.debug(
             "Farm {}: cannot check whether Pound has resumed sending session events.",
@@ -221,7 +223,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Returns the sessions that ssyncd has written to Pound since the last session dump. */
-  public SentSessions sent() {
+  public SentSessions sessionsSentSinceLastDump() {
     return sent;
   }
 
@@ -283,12 +285,12 @@ public final class PoundLink implements AutoCloseable {
       } else {
         backoff.increase();
       }
-      sleepUnlessClosed(backoff.current());
+      sleepUnlessClosed(backoff.currentDelay());
     }
   }
 
   private Warning unreachableWarning(@Nullable String why) {
-    return WarningCatalogue.POUND_UNREACHABLE.with(path + ": " + why);
+    return WarningCatalogue.POUND_UNREACHABLE.createWarning(path + ": " + why);
   }
 
   /**
@@ -304,7 +306,7 @@ public final class PoundLink implements AutoCloseable {
       now.readLoop(buffer, dump -> onDumpComplete(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
-      end = WarningCatalogue.POUND_GARBAGE.with(path + ": " + e.getMessage());
+      end = WarningCatalogue.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
       health.onProtocolError(end);
     } catch (IOException e) {
       end = unreachableWarning(e.getMessage());

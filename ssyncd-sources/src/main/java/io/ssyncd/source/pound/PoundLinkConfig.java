@@ -145,49 +145,49 @@ public record PoundLinkConfig(
 
   /** Returns a copy with the given socket directory. */
   public PoundLinkConfig withSocketDirectory(Path value) {
-    return with(draft -> draft.socketDirectory = value);
+    return copyWithChange(draft -> draft.socketDirectory = value);
   }
 
   /** Returns a copy that accepts the given user as the socket's owner. */
   public PoundLinkConfig withUser(Optional<String> value) {
-    return with(draft -> draft.user = value);
+    return copyWithChange(draft -> draft.user = value);
   }
 
   /** Returns a copy with the given limit on tracked sessions. */
   public PoundLinkConfig withMaxSessions(int value) {
-    return with(draft -> draft.maxSessions = value);
+    return copyWithChange(draft -> draft.maxSessions = value);
   }
 
   /** Returns a copy with the given idle time after which a session dump counts as complete. */
   public PoundLinkConfig withDumpQuiet(Duration value) {
-    return with(draft -> draft.dumpQuiet = value);
+    return copyWithChange(draft -> draft.dumpQuiet = value);
   }
 
   /** Returns a copy with the given timeout for Pound's responses. */
   public PoundLinkConfig withAnswerTimeout(Duration value) {
-    return with(draft -> draft.answerTimeout = value);
+    return copyWithChange(draft -> draft.answerTimeout = value);
   }
 
   /** Returns a copy with the given backoff for probing a Pound that sends no session events. */
   public PoundLinkConfig withDeafCheck(BackOff value) {
-    return with(draft -> draft.deafCheck = value);
+    return copyWithChange(draft -> draft.deafCheck = value);
   }
 
   /** Returns a copy with the given delay for replicating the deletion of an unexpired session. */
   public PoundLinkConfig withDeleteHold(Duration value) {
-    return with(draft -> draft.deleteHold = value);
+    return copyWithChange(draft -> draft.deleteHold = value);
   }
 
   /**
    * Returns a copy with the given limit on how often a session's last-access time is replicated.
    */
   public PoundLinkConfig withThinning(Thinning value) {
-    return with(draft -> draft.thinning = value);
+    return copyWithChange(draft -> draft.thinning = value);
   }
 
   /** Returns a copy with the given settings for removing expired sessions. */
   public PoundLinkConfig withExpiry(Expiry value) {
-    return with(draft -> draft.expiry = value);
+    return copyWithChange(draft -> draft.expiry = value);
   }
 
   /**
@@ -195,15 +195,15 @@ public record PoundLinkConfig(
    * becomes leader.
    */
   public PoundLinkConfig withAdopt(Adopt value) {
-    return with(draft -> draft.adopt = value);
+    return copyWithChange(draft -> draft.adopt = value);
   }
 
   /** Returns a copy that uses the given clock. */
   public PoundLinkConfig withClock(HostClock value) {
-    return with(draft -> draft.clock = value);
+    return copyWithChange(draft -> draft.clock = value);
   }
 
-  private PoundLinkConfig with(Consumer<Builder> change) {
+  private PoundLinkConfig copyWithChange(Consumer<Builder> change) {
     Builder draft = new Builder();
     change.accept(draft);
     return draft.build();

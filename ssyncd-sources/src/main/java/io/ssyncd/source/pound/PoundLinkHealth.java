@@ -83,7 +83,7 @@ final class PoundLinkHealth {
     }
     if (mirror.size() >= mirror.bound()) {
       all.add(
-          WarningCatalogue.POUND_SESSIONS_LIMIT.with(
+          WarningCatalogue.POUND_SESSIONS_LIMIT.createWarning(
               config.socket()
                   + ": Pound has reached the limit of "
                   + mirror.bound()
@@ -101,7 +101,7 @@ final class PoundLinkHealth {
   private void addConnectionWarnings(PoundConnection now, List<Warning> all) {
     if (now.isStalled()) {
       all.add(
-          WarningCatalogue.POUND_STALLED.with(
+          WarningCatalogue.POUND_STALLED.createWarning(
               config.socket()
                   + ": Pound does not respond on its session socket. Check whether the Pound"
                   + " process is stopped or hung."));
@@ -121,7 +121,7 @@ final class PoundLinkHealth {
     String event = socket + ": Pound sends no session events, so its sessions are not replicated.";
     PeerProcess monitor = worker.findMonitor().orElse(null);
     if (monitor == null) {
-      return WarningCatalogue.POUND_DEAF.with(event + " Restart this Pound.");
+      return WarningCatalogue.POUND_DEAF.createWarning(event + " Restart this Pound.");
     }
     boolean monitored = !monitor.equals(worker);
     String action =
@@ -130,7 +130,7 @@ final class PoundLinkHealth {
                 + " so, run: kill -9 "
                 + worker.pid()
             : " Restart this Pound, which has no monitor process.";
-    return WarningCatalogue.POUND_DEAF.with(
+    return WarningCatalogue.POUND_DEAF.createWarning(
         event + action,
         WarningField.PID.withValue(worker.pid()),
         WarningField.MONITOR.withValue(monitored));

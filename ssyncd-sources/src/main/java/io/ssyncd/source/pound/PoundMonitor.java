@@ -71,7 +71,8 @@ public final class PoundMonitor {
     PeerProcess process = connection.peer().process();
     if (connection != watched) {
       watched = connection;
-      detector = process.pid() == 0 ? null : ForeignConnectionDetector.watch(link.socketPath());
+      detector =
+          process.pid() == 0 ? null : ForeignConnectionDetector.startWatching(link.socketPath());
       runningNanos = now;
       pingNanos = now;
     }
@@ -84,7 +85,7 @@ public final class PoundMonitor {
     if (connection.isStalled() || isPingOverdue(connection, now)) {
       return Readiness.unavailable("Pound does not read its session socket");
     }
-    if (detector != null && detector.wasDetected()) {
+    if (detector != null && detector.hasOtherProgramConnected()) {
       if (!reconnects.tryAcquire(now)) {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");

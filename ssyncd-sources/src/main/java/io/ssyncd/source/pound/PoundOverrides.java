@@ -2,7 +2,7 @@ package io.ssyncd.source.pound;
 
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
-import io.ssyncd.source.pound.PoundState.Part;
+import io.ssyncd.source.pound.PoundState.ComponentPosition;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -25,21 +25,21 @@ final class PoundOverrides {
 
   private static final int CHANGE_BYTES = 13;
 
-  private final Map<Label, Boolean> changes;
+  private final Map<StableComponentId, Boolean> changes;
   private final boolean complete;
 
   /**
    * Identifies a listener, service or backend by stable IDs. The backend ID is 0 for a service, and
    * both the service and backend IDs are 0 for a listener.
    */
-  private record Label(long listener, long service, long backend) {}
+  private record StableComponentId(long listener, long service, long backend) {}
 
-  private PoundOverrides(Map<Label, Boolean> changes, boolean complete) {
+  private PoundOverrides(Map<StableComponentId, Boolean> changes, boolean complete) {
     this.changes = changes;
     this.complete = complete;
   }
 
-  private static PoundOverrides withAllChanges(Map<Label, Boolean> changes) {
+  private static PoundOverrides createUntruncated(Map<StableComponentId, Boolean> changes) {
     return new PoundOverrides(changes, /* complete= */ true);
   }
 
@@ -47,16 +47,16 @@ final class PoundOverrides {
    * Returns whether this object holds all manual poundctl changes. Returns false if the list was
    * truncated to {@link #MAX_CHANGES} entries.
    */
-  boolean isComplete() {
+  boolean isUntruncated() {
     return complete;
   }
 
   /** Computes the differences between Pound's current disabled flags and its pound.cfg. */
-  static PoundOverrides fromDisabledFlags(PoundFarm farm, Map<Part, Boolean> state) {
-    Map<Label, Boolean> changes = new LinkedHashMap<>();
+  static PoundOverrides fromDisabledFlags(PoundFarm farm, Map<ComponentPosition, Boolean> state) {
+    Map<StableComponentId, Boolean> changes = new LinkedHashMap<>();
     state.forEach(
         (component, disabled) -> {
-          Label label = labelOf(farm, component);
+          StableComponentId label = labelOf(farm, component);
           if (label != null && disabled != farm.isDisabled(component)) {
             changes.put(label, disabled);
           }
@@ -70,20 +70,20 @@ final class PoundOverrides {
    * Returns the stable ID of a listener, service or backend, or null if it is ambiguous or not in
    * the farm.
    */
-  private static @Nullable Label labelOf(PoundFarm farm, Part component) {
+  private static @Nullable StableComponentId labelOf(PoundFarm farm, ComponentPosition component) {
     if (component.listener() >= farm.config().listeners().size()) {
       return null;
     }
-    long port = farm.portLabel(component.listener());
+    long port = farm.listenerStableId(component.listener());
     if (component.service() < 0) {
-      return farm.hasSingleListenerOn(port) ? new Label(port, 0, 0) : null;
+      return farm.hasSingleListenerOn(port) ? new StableComponentId(port, 0, 0) : null;
     }
     FarmLabels.LabelledService service = farm.serviceAt(component.listener(), component.service());
     if (service == null) {
       return null;
     }
     if (component.backend() < 0) {
-      return new Label(port, service.label, 0);
+      return new StableComponentId(port, service.label, 0);
     }
     if (component.backend() >= service.backendLabels.length) {
       return null;
@@ -93,7 +93,7 @@ final class PoundOverrides {
         Arrays.stream(service.backendLabels, 0, component.backend())
             .filter(before -> before == backend)
             .count();
-    return new Label(port, service.label, (backend + equal) & HttpKey.MAX_ID);
+    return new StableComponentId(port, service.label, (backend + equal) & HttpKey.MAX_ID);
   }
 
   /**
@@ -102,11 +102,12 @@ final class PoundOverrides {
    * @param state whether each listener, service and backend is currently disabled in that Pound
    * @return the components to change, each mapped to true for disable or false for enable
    */
-  Map<Part, Boolean> requiredChanges(PoundFarm farm, Map<Part, Boolean> state) {
-    Map<Part, Boolean> due = new LinkedHashMap<>();
+  Map<ComponentPosition, Boolean> requiredChanges(
+      PoundFarm farm, Map<ComponentPosition, Boolean> state) {
+    Map<ComponentPosition, Boolean> due = new LinkedHashMap<>();
     state.forEach(
         (component, disabled) -> {
-          Label label = labelOf(farm, component);
+          StableComponentId label = labelOf(farm, component);
           if (label == null) {
             return;
           }
@@ -137,23 +138,23 @@ final class PoundOverrides {
   /** Decodes the output of {@link #encode}. An incomplete trailing entry is ignored. */
   static PoundOverrides decode(Bytes bytes) {
     ByteBuffer from = ByteBuffer.wrap(bytes.toArray());
-    Map<Label, Boolean> changes = new HashMap<>();
+    Map<StableComponentId, Boolean> changes = new HashMap<>();
     while (from.remaining() >= CHANGE_BYTES && changes.size() < MAX_CHANGES) {
-      Label label =
-          new Label(
+      StableComponentId label =
+          new StableComponentId(
               from.getInt() & HttpKey.MAX_ID,
               from.getInt() & HttpKey.MAX_ID,
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return withAllChanges(changes);
+    return createUntruncated(changes);
   }
 
   /**
    * Returns the poundctl arguments that disable or enable a listener, service or backend, without
    * the socket option.
    */
-  static List<String> poundctlArguments(Part component, boolean disable) {
+  static List<String> poundctlArguments(ComponentPosition component, boolean disable) {
     String listener = Integer.toString(component.listener());
     if (component.service() < 0) {
       return List.of(disable ? "-l" : "-L", listener);

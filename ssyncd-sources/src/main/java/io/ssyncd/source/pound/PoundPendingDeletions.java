@@ -95,7 +95,7 @@ final class PoundPendingDeletions {
   }
 
   /** Counts a session deletion that the caller discarded without ever adding it to this object. */
-  void countDiscarded() {
+  void incrementDiscardedCount() {
     discardedCount++;
   }
 
@@ -107,7 +107,7 @@ final class PoundPendingDeletions {
   }
 
   /** Returns whether the session's pending deletion was reported to the cluster. */
-  boolean isReported(HttpKey key) {
+  boolean isDeletionSubmitted(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     return entry != null && entry.reported;
   }
@@ -117,12 +117,12 @@ final class PoundPendingDeletions {
     PendingDeletion gone = pending.remove(key);
     if (gone != null && !gone.reported) {
       cancelledCount++;
-      decrementUnreported(Mirror.ServiceId.of(key));
+      decrementUnsubmittedDeletionCount(Mirror.ServiceId.of(key));
     }
   }
 
   /** Returns the number of the service's deletions that are not yet reported to the cluster. */
-  int unreportedCount(Mirror.ServiceId service) {
+  int unsubmittedDeletionCount(Mirror.ServiceId service) {
     return unreportedByService.getOrDefault(service, 0);
   }
 
@@ -130,7 +130,7 @@ final class PoundPendingDeletions {
    * Returns the backends of the service's recently deleted sessions. The set is cleared when the
    * service has no more deletions waiting to be submitted for replication.
    */
-  Set<Long> affectedBackends(Mirror.ServiceId service) {
+  Set<Long> backendsOfDeletedSessions(Mirror.ServiceId service) {
     return backends.getOrDefault(service, Set.of());
   }
 
@@ -164,18 +164,18 @@ final class PoundPendingDeletions {
   }
 
   /** Records that the deletion was submitted to the ingest queue. */
-  void markReported(HttpKey key) {
+  void markDeletionSubmitted(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && !entry.reported) {
       entry.reported = true;
-      decrementUnreported(Mirror.ServiceId.of(key));
+      decrementUnsubmittedDeletionCount(Mirror.ServiceId.of(key));
     }
   }
 
   /**
    * Marks all reported deletions for resubmission, because the ingest queue may have dropped them.
    */
-  void markAllUnreported() {
+  void markAllForResubmission() {
     pending.forEach(
         (key, entry) -> {
           if (entry.reported) {
@@ -189,7 +189,7 @@ final class PoundPendingDeletions {
    * Returns the keys of the sessions whose deletion was submitted for replication, but is not yet
    * known to be committed.
    */
-  List<HttpKey> unconfirmedKeys() {
+  List<HttpKey> submittedButUncommittedKeys() {
     List<HttpKey> reportedKeys = new ArrayList<>();
     pending.forEach(
         (key, entry) -> {
@@ -215,7 +215,7 @@ final class PoundPendingDeletions {
     backends.clear();
   }
 
-  private void decrementUnreported(Mirror.ServiceId service) {
+  private void decrementUnsubmittedDeletionCount(Mirror.ServiceId service) {
     unreportedByService.merge(service, -1, Integer::sum);
     if (unreportedByService.getOrDefault(service, 0) <= 0) {
       unreportedByService.remove(service);

@@ -65,7 +65,7 @@ public final class PoundSource implements SessionSource {
     this.feed = Feed.farm(config.farm());
     this.scope = Scope.farm(config.farm());
     this.publisher = new SessionChangePublisher(link);
-    link.setListener(new Listener());
+    link.setListener(new PoundEventListener());
   }
 
   @Override
@@ -78,7 +78,7 @@ public final class PoundSource implements SessionSource {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
       publisher.reset(to);
-      binding.bind(now == null ? null : now.peer().process(), link.written());
+      binding.selectProcessToReplicate(now == null ? null : now.peer().process(), link.written());
     }
     runOnWorker(this::publishDifferencesIfReady);
   }
@@ -174,7 +174,7 @@ public final class PoundSource implements SessionSource {
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
-      if (binding.accepts(process)) {
+      if (binding.checkProcessAndRememberRestart(process)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -222,8 +222,8 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme selectKeyScheme(boolean readsLabels) {
     PoundFarm running = link.farm().running();
     return running == null || !readsLabels
-        ? new PoundKeyScheme.Positions()
-        : new PoundKeyScheme.Labels(running);
+        ? new PoundKeyScheme.PositionBasedKeyScheme()
+        : new PoundKeyScheme.StableIdKeyScheme(running);
   }
 
   /**
@@ -231,7 +231,7 @@ public final class PoundSource implements SessionSource {
    * current stable ID of its service.
    */
   private void migrateSessionKeys() {
-    Intake to = activeIntake();
+    Intake to = ingestQueueIfPublishing();
     if (to == null) {
       return;
     }
@@ -239,7 +239,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       keyScheme = publisher.keyScheme();
     }
-    if (keyScheme instanceof PoundKeyScheme.Labels labels) {
+    if (keyScheme instanceof PoundKeyScheme.StableIdKeyScheme labels) {
       SessionKeyMigration.migrate(
           labels.farm(),
           to.table(),
@@ -286,7 +286,7 @@ public final class PoundSource implements SessionSource {
           found != null
               && keyScheme.toReplicatedSession(found).filter(table::isLeftover).isPresent();
       synchronized (lock) {
-        if (!publisher.isRunActive(run)) {
+        if (!publisher.isPublishingRunActive(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
@@ -303,7 +303,7 @@ public final class PoundSource implements SessionSource {
       }
     }
     synchronized (lock) {
-      if (publisher.isRunActive(run)) {
+      if (publisher.isPublishingRunActive(run)) {
         publisher.onComparisonComplete();
       }
     }
@@ -317,7 +317,7 @@ public final class PoundSource implements SessionSource {
     requestRewriteAfterClockStep();
     refreshStandbyKeyScheme();
     resyncIfKeySchemeChanged();
-    Intake to = activeIntake();
+    Intake to = ingestQueueIfPublishing();
     if (to == null) {
       return;
     }
@@ -326,13 +326,13 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.publishDueDeletes();
       keyScheme = publisher.keyScheme();
-      unconfirmed = publisher.delayedDeletes().unconfirmedKeys();
+      unconfirmed = publisher.pendingDeletions().submittedButUncommittedKeys();
     }
     TableView table = to.table();
     for (HttpKey key : unconfirmed) {
       if (keyScheme.toReplicatedKey(key).map(table::get).isEmpty()) {
         synchronized (lock) {
-          publisher.delayedDeletes().markCommitted(key);
+          publisher.pendingDeletions().markCommitted(key);
         }
       }
     }
@@ -343,12 +343,12 @@ public final class PoundSource implements SessionSource {
    * had restarted. Acts once per step.
    */
   private void requestRewriteAfterClockStep() {
-    if (!link.time().needsRewrite()) {
+    if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
       rewriteRequestedAtError = OptionalLong.empty();
       return;
     }
-    OptionalLong error = OptionalLong.of(link.time().clockOffsetMs());
-    Intake to = error.equals(rewriteRequestedAtError) ? null : activeIntake();
+    OptionalLong error = OptionalLong.of(link.timestampConverter().clockOffsetMs());
+    Intake to = error.equals(rewriteRequestedAtError) ? null : ingestQueueIfPublishing();
     if (to == null) {
       return;
     }
@@ -389,25 +389,25 @@ public final class PoundSource implements SessionSource {
    * Must be called on the worker thread.
    */
   public void expire() {
-    Intake to = activeIntake();
+    Intake to = ingestQueueIfPublishing();
     if (to == null) {
       return;
     }
     PoundExpirySweep sweep = new PoundExpirySweep(link.farm(), link.mirror(), config);
     List<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table().records(scope));
-    if (sweep.countPostponedByClockStep() > 0) {
+    if (sweep.sessionsKeptAfterClockStepCount() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
               + " may be younger than they appear.",
           config.farm(),
-          sweep.countPostponedByClockStep());
+          sweep.sessionsKeptAfterClockStepCount());
     }
     for (HttpKey key : expiredKeys) {
       synchronized (lock) {
         if (publisher.state() != SessionChangePublisher.State.REPORTING) {
           return;
         }
-        if (sweep.isStillExpired(key)) {
+        if (sweep.isExpiredOrAbsentInLocalPound(key)) {
           publisher.publishExpiry(key, sweep.toPoundKey(key));
         }
       }
@@ -419,7 +419,7 @@ public final class PoundSource implements SessionSource {
    * Returns the ingest queue if this source is publishing and Pound is connected and sending
    * session events; otherwise null. Without session events, no session may be deleted or expired.
    */
-  private @Nullable Intake activeIntake() {
+  private @Nullable Intake ingestQueueIfPublishing() {
     PoundConnection now = link.currentConnection();
     Dump dump = now == null ? null : now.lastDump();
     if (dump == null || dump.liveness() == Dump.Liveness.DEAF) {
@@ -475,7 +475,7 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return publisher.unknownServiceCount() + link.globalServiceEventCount();
+      return publisher.unmatchedSessionReportCount() + link.globalServiceEventCount();
     }
   }
 
@@ -487,7 +487,7 @@ public final class PoundSource implements SessionSource {
   }
 
   /** Handles the connection and session events from Pound. */
-  private final class Listener implements PoundLinkListener {
+  private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
       boolean unused = acceptProcessOrReportRestart(process);

@@ -42,7 +42,7 @@ final class PoundState {
    * @param service -1 for a listener
    * @param backend -1 for a listener or a service
    */
-  record Part(int listener, int service, int backend) {}
+  record ComponentPosition(int listener, int service, int backend) {}
 
   private PoundState() {}
 
@@ -50,8 +50,9 @@ final class PoundState {
    * Returns a map from each listener, service and backend to whether it is disabled, in output
    * order.
    */
-  static Map<Part, Boolean> parseDisabledFlags(InputStream from, long maxBytes) throws IOException {
-    Map<Part, Boolean> parts = new LinkedHashMap<>();
+  static Map<ComponentPosition, Boolean> parseDisabledFlags(InputStream from, long maxBytes)
+      throws IOException {
+    Map<ComponentPosition, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);
     long bytesRead = 0;
     int listener = -1;
@@ -65,16 +66,17 @@ final class PoundState {
       Matcher at = LISTENER.matcher(line);
       if (at.matches()) {
         listener = Integer.parseInt(at.group(1));
-        parts.put(new Part(listener, -1, -1), at.group(2).equals("DISABLED"));
+        parts.put(new ComponentPosition(listener, -1, -1), at.group(2).equals("DISABLED"));
       } else if (line.equals("</listener>")) {
         listener = -1;
       } else if (listener >= 0 && (at = SERVICE.matcher(line)).matches()) {
         service = Integer.parseInt(at.group(1));
         boolean disabled = "DISABLED".equals(at.group(2)) || at.group(3) != null;
-        parts.put(new Part(listener, service, -1), disabled);
+        parts.put(new ComponentPosition(listener, service, -1), disabled);
       } else if (listener >= 0 && (at = BACKEND.matcher(line)).matches()) {
         int backend = Integer.parseInt(at.group(1));
-        parts.put(new Part(listener, service, backend), at.group(2).equals("DISABLED"));
+        parts.put(
+            new ComponentPosition(listener, service, backend), at.group(2).equals("DISABLED"));
       }
       complete = line.equals("</pound>");
     }

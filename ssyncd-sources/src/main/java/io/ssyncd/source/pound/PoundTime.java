@@ -86,26 +86,26 @@ public final class PoundTime {
    * a quarter of their TTL early, unless they are rewritten. A smaller step does not justify
    * rewriting a Pound that serves traffic.
    */
-  public boolean needsRewrite() {
-    return significantForwardStepMs() > 0;
+  public boolean needsSessionRewriteAfterClockStep() {
+    return forwardClockStepRequiringRewriteMs() > 0;
   }
 
   /**
    * Returns the session with its last-access time moved back by the size of the wall clock's
    * forward step. After such a step, Pound sees its sessions as older by that amount. The time is
-   * unchanged if the step is too small for {@link #needsRewrite}.
+   * unchanged if the step is too small for {@link #needsSessionRewriteAfterClockStep}.
    */
-  public HttpSession withPoundAge(HttpSession session) {
-    return shiftLastAccess(session, -significantForwardStepMs());
+  public HttpSession backdateByForwardClockStep(HttpSession session) {
+    return shiftLastAccess(session, -forwardClockStepRequiringRewriteMs());
   }
 
-  private long significantForwardStepMs() {
-    long stepMs = forwardStepMs();
+  private long forwardClockStepRequiringRewriteMs() {
+    long stepMs = forwardClockStepSinceRewriteMs();
     PoundFarm known = stepMs == 0 ? null : farm.farm();
     return known != null && stepMs > known.shortestTtlMs() / 4 ? stepMs : 0;
   }
 
-  private synchronized long forwardStepMs() {
+  private synchronized long forwardClockStepSinceRewriteMs() {
     long error = clockOffsetMs();
     return error - lowestOffsetMs;
   }
@@ -116,7 +116,7 @@ public final class PoundTime {
    * @param errorAtStartMs the value of {@link #clockOffsetMs} before the write, so that a clock
    *     step during the write is detected
    */
-  public synchronized void markRewritten(long errorAtStartMs) {
+  public synchronized void markSessionsRewritten(long errorAtStartMs) {
     lowestOffsetMs = errorAtStartMs;
   }
 

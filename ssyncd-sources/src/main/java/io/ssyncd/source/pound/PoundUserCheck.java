@@ -25,7 +25,7 @@ final class PoundUserCheck {
    * Returns whether the user ID is trusted. Queries the user database on each call, because users
    * can be created while the daemon runs.
    */
-  boolean allows(int uid) {
+  boolean isTrustedUid(int uid) {
     return uid == 0
         || expectedUser().filter(name -> isUidOf(uid, name)).isPresent()
         || (user.isEmpty() && uid == POSIX.getuid());

@@ -88,7 +88,8 @@ public final class Poundctl {
    * Returns whether each of Pound's listeners, services and backends is disabled. Throws in the
    * same cases as {@link #list}.
    */
-  Map<PoundState.Part, Boolean> readDisabledState() throws IOException, InterruptedException {
+  Map<PoundState.ComponentPosition, Boolean> readDisabledState()
+      throws IOException, InterruptedException {
     return run(List.of("-X", "-C"), from -> PoundState.parseDisabledFlags(from, maxOutputBytes));
   }
 

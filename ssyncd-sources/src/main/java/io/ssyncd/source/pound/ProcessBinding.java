@@ -16,7 +16,7 @@ final class ProcessBinding {
    * @param connected the currently connected process, or null
    * @param written the process to which sessions were last written, or null
    */
-  void bind(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
+  void selectProcessToReplicate(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
     // Normally, select the Pound process that received the replicated sessions. If the connected
     // process was already reported as a restarted Pound, select that process, even if writing to it
     // failed. This avoids reporting the same restart twice.
@@ -25,11 +25,11 @@ final class ProcessBinding {
   }
 
   /**
-   * Returns whether the given Pound process is the one that {@link #bind} selected for replication.
-   * False means that Pound was restarted. This method then remembers the new process, and the
-   * caller must report the restart.
+   * Returns whether the given Pound process is the one that {@link #selectProcessToReplicate}
+   * selected for replication. False means that Pound was restarted. This method then remembers the
+   * new process, and the caller must report the restart.
    */
-  boolean accepts(PeerProcess process) {
+  boolean checkProcessAndRememberRestart(PeerProcess process) {
     if (process.equals(bound)) {
       return true;
     }

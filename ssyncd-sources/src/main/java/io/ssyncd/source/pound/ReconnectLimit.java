@@ -31,7 +31,7 @@ final class ReconnectLimit {
     } else if (sinceNanos < pauseNanos) {
       return false;
     }
-    pauseNanos = backoff.next().toNanos();
+    pauseNanos = backoff.nextDelay().toNanos();
     lastNanos = nowNanos;
     return true;
   }

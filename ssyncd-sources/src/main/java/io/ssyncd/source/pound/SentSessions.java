@@ -56,7 +56,7 @@ public final class SentSessions {
    * <p>Call this method only on the thread that writes to a standby's Pound. A leader must keep the
    * expired sessions until the next dump, after which it replicates their deletion.
    */
-  public void pruneIfDue() {
+  public void removeExpiredSessionsIfDue() {
     if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {
       addedSincePruning = 0;
       background.execute(

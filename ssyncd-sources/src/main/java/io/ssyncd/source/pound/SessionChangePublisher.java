@@ -40,7 +40,7 @@ final class SessionChangePublisher {
   private @Nullable Intake lastIntake;
   private boolean skippingExistingSessions;
   private State state = State.STOPPED;
-  private PoundKeyScheme keyScheme = new PoundKeyScheme.Positions();
+  private PoundKeyScheme keyScheme = new PoundKeyScheme.PositionBasedKeyScheme();
   private long runId;
   private long publishedCount;
   private long throttledCount;
@@ -90,7 +90,7 @@ final class SessionChangePublisher {
     if (state == State.OVERFLOWED) {
       state = State.WAITING;
     }
-    delayedDeletes.markAllUnreported();
+    delayedDeletes.markAllForResubmission();
   }
 
   /**
@@ -124,7 +124,7 @@ final class SessionChangePublisher {
    * @param sinceRun the ID that {@link #startPublishing} returned; each {@link #reset} invalidates
    *     earlier IDs
    */
-  boolean isRunActive(long sinceRun) {
+  boolean isPublishingRunActive(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
   }
 
@@ -136,7 +136,7 @@ final class SessionChangePublisher {
     return intake;
   }
 
-  PoundPendingDeletions delayedDeletes() {
+  PoundPendingDeletions pendingDeletions() {
     return delayedDeletes;
   }
 
@@ -199,7 +199,7 @@ final class SessionChangePublisher {
   /**
    * Returns how many of Pound's session reports matched no service or backend in its configuration.
    */
-  long unknownServiceCount() {
+  long unmatchedSessionReportCount() {
     return unknownServiceCount;
   }
 
@@ -323,15 +323,16 @@ final class SessionChangePublisher {
     Mirrored mirrored = link.mirror().find(local.key());
     HttpSession lastReplicated = mirrored == null ? null : mirrored.lastReplicated();
     HttpSession newest =
-        lastReplicated != null && supersedes(lastReplicated, local)
+        lastReplicated != null && isMoreRecentThanLocalVersion(lastReplicated, local)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(to)
             : to;
-    boolean done = alreadyReplicated || delayedDeletes.isReported(local.key());
+    boolean done = alreadyReplicated || delayedDeletes.isDeletionSubmitted(local.key());
     return (done || offerToIngestQueue(new Mutation.Put(newest)))
         && offerToIngestQueue(new Mutation.Delete(from.key()));
   }
 
-  private static boolean supersedes(HttpSession lastReplicated, HttpSession local) {
+  private static boolean isMoreRecentThanLocalVersion(
+      HttpSession lastReplicated, HttpSession local) {
     long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
     return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();
   }
@@ -339,7 +340,9 @@ final class SessionChangePublisher {
   private void publishSession(Mirrored session) {
     HttpSession now = session.session();
     HttpSession replicatedForm =
-        keyScheme.toReplicatedSession(link.time().capTimestampAtNow(now)).orElse(null);
+        keyScheme
+            .toReplicatedSession(link.timestampConverter().capTimestampAtNow(now))
+            .orElse(null);
     if (replicatedForm == null) {
       // Skip and count the session, because its service or backend is not in pound.cfg.
       unknownServiceCount++;
@@ -359,7 +362,8 @@ final class SessionChangePublisher {
           .toReplicatedKey(key)
           .filter(replicatedKey -> offerToIngestQueue(new Mutation.Delete(replicatedKey)))
           .ifPresentOrElse(
-              replicatedKey -> delayedDeletes.markReported(key), () -> delayedDeletes.cancel(key));
+              replicatedKey -> delayedDeletes.markDeletionSubmitted(key),
+              () -> delayedDeletes.cancel(key));
     }
   }
 

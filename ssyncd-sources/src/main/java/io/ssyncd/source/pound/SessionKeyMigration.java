@@ -13,7 +13,7 @@ import java.util.List;
 final class SessionKeyMigration {
   /** Callback that moves one replicated session from its outdated key to its current key. */
   @FunctionalInterface
-  interface Mover {
+  interface SessionMoveCallback {
     /**
      * Replaces session {@code from} with session {@code to}, and returns whether to continue.
      *
@@ -26,10 +26,11 @@ final class SessionKeyMigration {
 
   private SessionKeyMigration() {}
 
-  static void migrate(PoundFarm farm, TableView table, List<SessionRecord> records, Mover mover) {
+  static void migrate(
+      PoundFarm farm, TableView table, List<SessionRecord> records, SessionMoveCallback mover) {
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (farm.hasCurrentLabel(session.key())) {
+      if (farm.isServiceLabelUpToDate(session.key())) {
         continue;
       }
       HttpSession placed = farm.place(session).session();

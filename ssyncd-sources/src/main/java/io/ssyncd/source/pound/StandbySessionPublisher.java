@@ -54,7 +54,7 @@ final class StandbySessionPublisher {
             || !isFromCurrentStandbyPeriod(session))) {
       return;
     }
-    HttpSession sent = link.sent().get(session.key());
+    HttpSession sent = link.sessionsSentSinceLastDump().get(session.key());
     HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
     if (replicatedForm == null || (dumping && hasSameBackendAndIsNoNewerThan(session, sent))) {
       return;
@@ -92,7 +92,7 @@ final class StandbySessionPublisher {
    */
   private boolean isFromCurrentStandbyPeriod(HttpSession session) {
     return session.lastAccessMs() >= sinceMs
-        && link.time().capTimestampAtNow(session).equals(session);
+        && link.timestampConverter().capTimestampAtNow(session).equals(session);
   }
 
   private boolean shouldPublish(Mirrored mirrored) {

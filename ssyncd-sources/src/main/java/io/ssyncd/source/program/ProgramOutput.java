@@ -19,7 +19,7 @@ final class ProgramOutput {
   private long omittedBytes;
 
   /** Reads all available bytes without blocking, and returns whether there were any. */
-  boolean drainAvailable(InputStream from) throws IOException {
+  boolean readAvailableBytes(InputStream from) throws IOException {
     boolean any = false;
     for (int ready = from.available(); ready > 0; ready = from.available()) {
       int read = from.read(buffer, 0, Math.min(ready, buffer.length));

@@ -108,7 +108,7 @@ public final class ProgramRun {
     while (!child.awaitExit(Duration.ofMillis(producedOutput ? 1 : POLL_MS))) {
       // Drain the program's output, and poll again sooner if there was any. A pipe holds only 64
       // KiB, so a verbose program would otherwise block.
-      producedOutput = output.drainAvailable(from);
+      producedOutput = output.readAvailableBytes(from);
       if (System.nanoTime() - until >= 0) {
         kill(child);
         return buildResult(
@@ -118,7 +118,7 @@ public final class ProgramRun {
                 + " ms and was killed with its child processes");
       }
     }
-    boolean unused = output.drainAvailable(from);
+    boolean unused = output.readAvailableBytes(from);
     int exit = child.process().exitValue();
     return exit == 0
         ? buildResult(Result.OK, "")

@@ -51,7 +51,7 @@ final class CachedRecentRow {
    * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
    * is the time at which the row was written, not the time of the client's last packet.
    */
-  void markWrittenWithCurrentTime(RecentEntry entry) {
+  void markAsWrittenWithoutOriginalTimestamps(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -69,7 +69,7 @@ final class CachedRecentRow {
    * Lets the kernel's timestamp decide when this row expires. Until this call, a row that ssyncd
    * wrote may instead expire by the older timestamp of its replicated entry.
    */
-  void clearWriteTimestampFlag() {
+  void useKernelTimestampForExpiry() {
     hasWriteTimestamp = false;
   }
 
@@ -78,7 +78,7 @@ final class CachedRecentRow {
    * the time of that write. Returns null if the kernel restored the original timestamp, or a client
    * packet has refreshed the row.
    */
-  @Nullable RecentEntry entryWithWriteTimestamp(JiffiesWidth width) {
+  @Nullable RecentEntry writtenEntryIfKernelTimestampIsTooNew(JiffiesWidth width) {
     return hasWriteTimestamp && isUnusedSinceWrite(width) ? written : null;
   }
 
@@ -132,7 +132,7 @@ final class CachedRecentRow {
     for (int i = 0; i < fresh; i++) {
       stamps[kept + i] = moment.toWallMs(now.stamp(own + i));
     }
-    return new RecentEntry(base.key(), now.ttl(), normalizeTimestamps(stamps));
+    return new RecentEntry(base.key(), now.ttl(), makeTimestampsAscendingAndTruncate(stamps));
   }
 
   /**
@@ -144,10 +144,12 @@ final class CachedRecentRow {
       stamps[i] = moment.toWallMs(row.stamp(i));
     }
     return new RecentEntry(
-        new RecentKey(table, row.address().toBytes()), row.ttl(), normalizeTimestamps(stamps));
+        new RecentKey(table, row.address().toBytes()),
+        row.ttl(),
+        makeTimestampsAscendingAndTruncate(stamps));
   }
 
-  private static long[] normalizeTimestamps(long[] stamps) {
+  private static long[] makeTimestampsAscendingAndTruncate(long[] stamps) {
     for (int i = 1; i < stamps.length; i++) {
       stamps[i] = Math.max(stamps[i], stamps[i - 1]);
     }

@@ -163,7 +163,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean registerProcess(ConntrackProcess started) {
+    private synchronized boolean setProcessAndCheckNotStopped(ConntrackProcess started) {
       current = started;
       return !stopRequested;
     }
@@ -175,7 +175,7 @@ final class ConntrackEvents {
         while (true) {
           boolean before = receivedEvent;
           began = System.nanoTime();
-          String end = runOnce(began);
+          String end = runConntrackUntilExit(began);
           // If conntrack exited right after starting, its output was an error message, so do not
           // count that output as a received event.
           receivedEvent &= before || System.nanoTime() - began > STARTUP_PERIOD_NANOS;
@@ -187,7 +187,7 @@ final class ConntrackEvents {
           if (System.nanoTime() - began >= BACKOFF_RESET_NANOS) {
             backoff.reset();
           }
-          if (stopped.tryAcquire(backoff.next().toMillis(), TimeUnit.MILLISECONDS)) {
+          if (stopped.tryAcquire(backoff.nextDelay().toMillis(), TimeUnit.MILLISECONDS)) {
             return;
           }
         }
@@ -203,7 +203,7 @@ final class ConntrackEvents {
     }
 
     /** Runs conntrack until it exits, and returns a description of why it exited. */
-    private String runOnce(long began) throws InterruptedException {
+    private String runConntrackUntilExit(long began) throws InterruptedException {
       String objection = ProgramFile.objection(tool).orElse(null);
       if (objection != null) {
         return objection;
@@ -215,14 +215,15 @@ final class ConntrackEvents {
         return String.valueOf(e.getMessage());
       }
       try {
-        String errorText = registerProcess(started) ? readEvents(started.process(), began) : "";
-        return errorText.isEmpty() ? describeSilentExit(started.process()) : errorText;
+        String errorText =
+            setProcessAndCheckNotStopped(started) ? readEvents(started.process(), began) : "";
+        return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;
       } finally {
         started.terminate();
       }
     }
 
-    private static String describeSilentExit(Process from) throws InterruptedException {
+    private static String describeExitWithoutOutput(Process from) throws InterruptedException {
       return from.waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
           ? "the program exited with code " + from.exitValue() + " and printed nothing"
           : "the program closed its output";

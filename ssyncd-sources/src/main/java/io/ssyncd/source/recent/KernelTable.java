@@ -78,7 +78,7 @@ public final class KernelTable {
   }
 
   /** Returns whether the kernel has destroyed the table that was last opened. */
-  boolean isGone() {
+  boolean isKernelTableDestroyed() {
     TableFiles.Sight last = handle;
     return last != null && !last.isThere();
   }
@@ -89,7 +89,7 @@ public final class KernelTable {
    * @return the addresses of the rows that had already disappeared from the table before its
    *     destruction
    */
-  List<RecentAddress> forgetRows() {
+  List<RecentAddress> clearCacheAndReturnMissingAddresses() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -127,7 +127,7 @@ public final class KernelTable {
    */
   public boolean isTruth() {
     WriteOrder.Fence now = leaderFence;
-    return now != null && now.holds() && !isGone();
+    return now != null && now.holds() && !isKernelTableDestroyed();
   }
 
   /**
@@ -163,7 +163,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markWrittenWithCurrentTime(entry);
+    known.markAsWrittenWithoutOriginalTimestamps(entry);
     rows.put(row.address(), known);
   }
 
@@ -177,7 +177,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.entryWithWriteTimestamp(width);
+      RecentEntry entry = known.writtenEntryIfKernelTimestampIsTooNew(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -206,7 +206,7 @@ public final class KernelTable {
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);
     if (known != null) {
-      known.clearWriteTimestampFlag();
+      known.useKernelTimestampForExpiry();
     }
   }
 

@@ -39,7 +39,8 @@ final class RecentChangeDetector {
    * kernel destroyed the table. Rows that were lost with the table itself must not be passed,
    * because they are restored instead.
    */
-  static void publishDeletions(KernelTable table, List<RecentAddress> before, Reporter reporter) {
+  static void publishDeletionsForDestroyedTable(
+      KernelTable table, List<RecentAddress> before, Reporter reporter) {
     for (RecentAddress address : before) {
       if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
         return;
@@ -67,7 +68,8 @@ final class RecentChangeDetector {
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
    */
-  boolean publishDifferences(boolean first) throws IOException, InterruptedException {
+  boolean publishDifferencesFromReplicatedState(boolean first)
+      throws IOException, InterruptedException {
     boolean changed = false;
     List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
     for (RecentRow row : scan.changedRows()) {
@@ -81,7 +83,7 @@ final class RecentChangeDetector {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markWrittenWithCurrentTime(entry);
+        cacheRow(row).markAsWrittenWithoutOriginalTimestamps(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
@@ -116,7 +118,7 @@ final class RecentChangeDetector {
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
             reporter.table().dropWatermarkMs(entry.key().scope()).orElse(Long.MIN_VALUE));
     return droppedMs != Long.MIN_VALUE
-        && entry.lastSeenMs() + jiffiesMoment().tickMs() + 1 < droppedMs;
+        && entry.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1 < droppedMs;
   }
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
@@ -136,7 +138,7 @@ final class RecentChangeDetector {
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
    */
-  boolean publishChanges() throws IOException, InterruptedException {
+  boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
     List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
     boolean changed = publishMissingRowDeletions(absent);
     for (RecentRow row : scan.changedRows()) {
@@ -208,8 +210,8 @@ final class RecentChangeDetector {
   private RecentEntry toEntry(@Nullable CachedRecentRow known, RecentRow row)
       throws IOException, InterruptedException {
     return known == null
-        ? CachedRecentRow.toWallClockEntry(table.name(), row, jiffiesMoment())
-        : known.toEntry(table.name(), row, jiffiesMoment());
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, readJiffiesClockOnce())
+        : known.toEntry(table.name(), row, readJiffiesClockOnce());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {
@@ -230,10 +232,10 @@ final class RecentChangeDetector {
    */
   private boolean isNewer(RecentEntry local, RecentEntry replicated)
       throws IOException, InterruptedException {
-    return local.lastSeenMs() > replicated.lastSeenMs() + jiffiesMoment().tickMs() + 1;
+    return local.lastSeenMs() > replicated.lastSeenMs() + readJiffiesClockOnce().tickMs() + 1;
   }
 
-  private JiffiesMoment jiffiesMoment() throws IOException, InterruptedException {
+  private JiffiesMoment readJiffiesClockOnce() throws IOException, InterruptedException {
     JiffiesMoment known = moment;
     if (known == null) {
       known = clock.moment();

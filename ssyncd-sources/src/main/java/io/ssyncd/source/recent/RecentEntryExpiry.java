@@ -42,12 +42,12 @@ final class RecentEntryExpiry {
     for (String name : names) {
       Optional<Duration> persistence = tables.policy(name).persistence();
       if (persistence.isPresent()) {
-        expire(tables.table(name), persistence.get());
+        deleteExpiredEntriesAbsentFromKernel(tables.table(name), persistence.get());
       }
     }
   }
 
-  private void expire(KernelTable table, Duration persistence) {
+  private void deleteExpiredEntriesAbsentFromKernel(KernelTable table, Duration persistence) {
     if (!table.lock().tryLock()) {
       // Another thread is writing the table, so its expired entries are left for the next run.
       return;

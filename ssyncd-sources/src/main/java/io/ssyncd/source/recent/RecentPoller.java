@@ -128,7 +128,7 @@ final class RecentPoller implements Runnable {
     health.clear("deletions");
     try {
       while (!reporter.isSilent()) {
-        if (wake.tryAcquire(nextDelayNanos(System.nanoTime()), TimeUnit.NANOSECONDS)) {
+        if (wake.tryAcquire(nanosUntilNextPoll(System.nanoTime()), TimeUnit.NANOSECONDS)) {
           wake.drainPermits();
         }
         pollSafely();
@@ -140,7 +140,7 @@ final class RecentPoller implements Runnable {
     log.info("Stopped scanning the xt_recent tables in {} {}.", tables.files(), activity);
   }
 
-  private long nextDelayNanos(long now) {
+  private long nanosUntilNextPoll(long now) {
     if (failed || reporter.isDropped()) {
       return LONGEST_PAUSE_NANOS;
     }
@@ -182,7 +182,7 @@ final class RecentPoller implements Runnable {
 
   private void pollDueTables() throws InterruptedException {
     hasPolled = true;
-    if (tableTracker.refresh(System.nanoTime())) {
+    if (tableTracker.refreshTableList(System.nanoTime())) {
       scannedTables.retainAll(tableTracker.existingTables());
       tablesToResync.retainAll(tableTracker.existingTables());
       schedule.retain(tableTracker.existingTables());
@@ -192,7 +192,7 @@ final class RecentPoller implements Runnable {
     }
     boolean unused = consumeEarlyScanRequest();
     for (String name : List.copyOf(tableTracker.existingTables())) {
-      if (isDue(name)) {
+      if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
         scanTable(tables.table(name), () -> scanOtherSmallTables(name));
       }
@@ -208,7 +208,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.consumeRestoreNeeded();
+    writeBackWanted |= tableTracker.getAndClearTableReappearedFlag();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -224,7 +224,7 @@ final class RecentPoller implements Runnable {
     return taken;
   }
 
-  private boolean isDue(String name) {
+  private boolean isTableScanDue(String name) {
     long now = System.nanoTime();
     return schedule.due(name, now) - now <= 0 && !reporter.isSilent() && !reporter.isDropped();
   }
@@ -242,7 +242,7 @@ final class RecentPoller implements Runnable {
     earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
     for (String name : tableTracker.existingTables()) {
-      if (!name.equals(currentTable) && schedule.isCheap(name) && isDue(name)) {
+      if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
         try {
           scanTable(tables.table(name), () -> {});
         } catch (InterruptedException e) {
@@ -274,10 +274,10 @@ final class RecentPoller implements Runnable {
       long cost = ProcessorTime.nanos() - begin - (nestedScanCpuNanos - before);
       health.look();
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
-      if (table.isGone()) {
+      if (table.isKernelTableDestroyed()) {
         // The kernel destroyed the table during the scan. Discard the result, because it may mix
         // rows of the destroyed table and of a new table with the same name.
-        tableTracker.invalidate();
+        tableTracker.markTableListStale();
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -286,11 +286,11 @@ final class RecentPoller implements Runnable {
       health.pause(name, schedule.pauseNanos(name));
       reading.updateHitCountWarning(health);
     } catch (NoSuchFileException e) {
-      tableTracker.invalidate();
+      tableTracker.markTableListStale();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
-      if (table.isGone()) {
-        tableTracker.invalidate(); // The table was destroyed during the read.
+      if (table.isKernelTableDestroyed()) {
+        tableTracker.markTableListStale(); // The table was destroyed during the read.
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -322,11 +322,12 @@ final class RecentPoller implements Runnable {
         changed = changes.publishStandbyChanges();
         scannedTables.add(table.name());
       } else if (compare) {
-        changed = changes.publishDifferences(!scannedTables.contains(table.name()));
+        changed =
+            changes.publishDifferencesFromReplicatedState(!scannedTables.contains(table.name()));
         scannedTables.add(table.name());
         tablesToResync.remove(table.name());
       } else {
-        changed = changes.publishChanges();
+        changed = changes.publishChangesSinceLastScan();
       }
       newClients += changes.newClientCount();
       if (changes.usedJiffiesClock()) {
@@ -347,8 +348,8 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.forgetRows();
-    RecentChangeDetector.publishDeletions(table, before, reporter);
+    List<RecentAddress> before = table.clearCacheAndReturnMissingAddresses();
+    RecentChangeDetector.publishDeletionsForDestroyedTable(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

@@ -65,7 +65,7 @@ public final class RecentRow {
   /**
    * Returns whether the first {@code count} values of {@code others} equal this row's timestamps.
    */
-  boolean hasStamps(long[] others, int count) {
+  boolean hasSameTimestamps(long[] others, int count) {
     return Arrays.equals(stamps, 0, stamps.length, others, 0, count);
   }
 

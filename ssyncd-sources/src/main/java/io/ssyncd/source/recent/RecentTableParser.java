@@ -186,7 +186,7 @@ public final class RecentTableParser {
       if (!cursor.consumeLiteral(separator) || !cursor.parseNumber()) {
         return "a timestamp is missing or is not a 64-bit number";
       }
-      if (!row.add(cursor.value)) {
+      if (!row.addTimestamp(cursor.value)) {
         return "the entry has more than " + (RowView.MAX_STAMPS - 1) + " timestamps";
       }
       separator = COMMA;

@@ -44,10 +44,10 @@ final class RecentTableTracker {
   }
 
   /**
-   * Forces the next {@link #refresh} to list the xt_recent directory again. Called when a table's
-   * file was not found.
+   * Forces the next {@link #refreshTableList} to list the xt_recent directory again. Called when a
+   * table's file was not found.
    */
-  void invalidate() {
+  void markTableListStale() {
     stale = true;
   }
 
@@ -55,7 +55,7 @@ final class RecentTableTracker {
    * Lists the tables, at most once per scan interval unless invalidated. Returns whether the set of
    * tables changed.
    */
-  boolean refresh(long now) {
+  boolean refreshTableList(long now) {
     if (!stale && now - listedAt < tables.config().interval().toNanos()) {
       return false;
     }
@@ -76,7 +76,7 @@ final class RecentTableTracker {
   }
 
   /** Returns whether a table that has replicated entries has appeared since the previous call. */
-  boolean consumeRestoreNeeded() {
+  boolean getAndClearTableReappearedFlag() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;
@@ -124,8 +124,8 @@ final class RecentTableTracker {
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.forgetRows();
-        RecentChangeDetector.publishDeletions(table, before, reporter);
+        List<RecentAddress> before = table.clearCacheAndReturnMissingAddresses();
+        RecentChangeDetector.publishDeletionsForDestroyedTable(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

@@ -54,7 +54,9 @@ public final class RowView {
 
   /** Returns whether {@code row} has the same address, TTL and timestamps. */
   public boolean matches(RecentRow row) {
-    return ttl == row.ttl() && address.equals(row.address()) && row.hasStamps(stamps, count);
+    return ttl == row.ttl()
+        && address.equals(row.address())
+        && row.hasSameTimestamps(stamps, count);
   }
 
   /** Returns an immutable copy that stays valid after the parser moves on. */
@@ -70,7 +72,7 @@ public final class RowView {
    * Appends a timestamp in the order in which the kernel printed it. Returns false if the row has
    * too many timestamps.
    */
-  boolean add(long stamp) {
+  boolean addTimestamp(long stamp) {
     if (count == MAX_STAMPS - 1) {
       return false;
     }
@@ -96,7 +98,7 @@ public final class RowView {
     int start = index < count ? index : 0;
     System.arraycopy(ring, start, stamps, 0, count - start);
     System.arraycopy(ring, 0, stamps, count - start, start);
-    sort();
+    insertionSortTimestamps();
     if (width.since(lastSeen, stamps[count - 1]) > 0) {
       stamps[count++] = lastSeen;
     }
@@ -106,7 +108,7 @@ public final class RowView {
    * Sorts the row's timestamps in ascending order. This is needed only for the patched xt_recent
    * module of the legacy C++ ssyncd, which can store them out of order.
    */
-  private void sort() {
+  private void insertionSortTimestamps() {
     for (int i = 1; i < count; i++) {
       long stamp = stamps[i];
       int at = i;

@@ -42,7 +42,7 @@ final class TickLength {
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();
     }
-    return snapToKnownRate((reading.jiffies() - (1L << 32)) / seconds, 0);
+    return tickNanosForMatchingKernelHz((reading.jiffies() - (1L << 32)) / seconds, 0);
   }
 
   /**
@@ -56,7 +56,7 @@ final class TickLength {
       throws IOException {
     double seconds = (second.nanos() - first.nanos()) / 1e9;
     double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
-    return snapToKnownRate(measured, 1.5 / seconds)
+    return tickNanosForMatchingKernelHz(measured, 1.5 / seconds)
         .orElseThrow(
             () ->
                 new IOException(
@@ -65,7 +65,7 @@ final class TickLength {
                         + " Hz, which is not a known kernel tick rate"));
   }
 
-  private static OptionalLong snapToKnownRate(double measured, double slack) {
+  private static OptionalLong tickNanosForMatchingKernelHz(double measured, double slack) {
     for (int hz : HZ) {
       if (Math.abs(measured - hz) <= slack + hz * TOLERANCE) {
         return OptionalLong.of(1_000_000_000L / hz);

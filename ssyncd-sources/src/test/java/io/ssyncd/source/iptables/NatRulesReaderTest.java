@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class NatRulesReaderTest {
   @ParameterizedTest
   @ValueSource(strings = {"iptables-legacy", "iptables-nft"})
-  void onlyRulesThatPacketsCanReachCount(String iptables) throws Exception {
+  void detectsNatRulesOnlyInReachableChains(String iptables) throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "needs root for network namespaces");
     String[][] steps = {
       {"-N FARM", "false false"},

@@ -80,7 +80,7 @@ class FieldTypesTest {
   }
 
   @Test
-  void onlyMarksUseHostByteOrder() {
+  void convertsByteOrderOfPacketMarksButNotOfPorts() {
     FieldTypes types = FieldTypes.of(0xd << 6 | 0x13).orElseThrow();
     boolean little = ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN;
     assertThat(types.swapMarks(bytes("01bb000000000201")))

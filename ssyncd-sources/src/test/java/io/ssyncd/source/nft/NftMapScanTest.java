@@ -54,7 +54,7 @@ class NftMapScanTest {
     assertThat(new NftMapScan(map, 0, () -> false).lookUpExpiringElements(kernel)).isTrue();
     assertThat(intake.offeredMutations()).hasSize(2);
     assertThat(map.isElementKnown(OLD)).isTrue();
-    assertThat(map.unseenKeys(9, Long.MAX_VALUE)).containsExactly(FRESH);
+    assertThat(map.keysNotSeenInThisScan(9, Long.MAX_VALUE)).containsExactly(FRESH);
     assertThat(intake.table().count(Kind.NFT)).isEqualTo(2);
 
     assertThat(new NftMapScan(map, 0, () -> false).scanAll(kernel)).isTrue();
@@ -70,7 +70,7 @@ class NftMapScanTest {
   }
 
   @Test
-  void expiryCheckIsDueAfterAQuarterOfTheElementTimeoutUnlessTooExpensive() {
+  void expiryCheckRepeatsEveryQuarterTimeoutButLessOftenIfItIsSlow() {
     long quarter = TimeUnit.MILLISECONDS.toNanos(LIFE / 4);
     map.scheduleExpiryCheck(7, 1_000_000);
     assertThat(map.isExpiryCheckDue(6 + quarter)).isFalse();

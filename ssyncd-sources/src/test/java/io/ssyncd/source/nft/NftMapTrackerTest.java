@@ -121,7 +121,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void earlierExpiryIsReportedAfterTwoPolls() {
+  void replicatesShortenedElementExpiryOnlyAfterSecondPollConfirmsIt() {
     poll(ONE, LIFE);
 
     assertThat(poll(ONE, 20_000)).isEmpty();
@@ -189,7 +189,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void staleElementOmittedFromTheFirstListingDoesNotOverwriteANewerBackend() {
+  void keepsNewerReplicatedBackendWhenSecondPollFindsStaleElement() {
     replicate(TWO, LIFE);
     pollWithoutTheElement();
 
@@ -200,7 +200,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void purgedElementOmittedFromTheFirstListingIsNotAdopted() {
+  void ignoresPurgedElementThatFirstAppearsInSecondPoll() {
     intake.recordBulkDeletionTime(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
@@ -209,7 +209,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void staleElementMissedByFirstScanDoesNotShortenReplicatedLifetime() {
+  void keepsReplicatedExpiryWhenSecondPollFindsStaleElement() {
     replicate(ONE, LIFE);
     pollWithoutTheElement();
 
@@ -217,7 +217,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void staleElementOmittedFromTheFirstListingDoesNotRestoreADeletedRecord() {
+  void keepsRecordDeletedWhenSecondPollFindsStaleElement() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     pollWithoutTheElement();
@@ -229,7 +229,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void elementOmittedFromTheFirstListingIsReplicatedIfTheClusterHasNothingNewer() {
+  void replicatesElementFoundInSecondPollIfClusterHasNoNewerRecord() {
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).as("no record").hasSize(1);
 
@@ -239,7 +239,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void elementRestoredLongAfterTheFirstListingIsReplicated() {
+  void replicatesDeletedElementThatReappearsInKernelAfterManyPolls() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     for (int i = 0; i <= NftMapTracker.STALE_CHECK_SCANS; i++) {
@@ -250,7 +250,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void elementRestoredAfterItsDeletionIsReplicated() {
+  void replicatesElementAgainWhenItIsReaddedAfterDeletion() {
     steadyMs = System.currentTimeMillis() - 10_000;
     poll(ONE, LIFE - 30_000);
     pollWithoutTheElement();
@@ -261,7 +261,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void elementRestoredBeforeItsDeletionIsCommittedIsReplicated() {
+  void replicatesReaddedElementWhenItsDeletionIsStillUncommitted() {
     poll(ONE, LIFE);
     intake.setFull(true);
     pollWithoutTheElement();
@@ -277,7 +277,8 @@ class NftMapTrackerTest {
    */
   private void pollWithoutTheElement() {
     map.beginScan();
-    boolean unused = map.removeUnseen(map.unseenKeys(1, Long.MAX_VALUE));
+    boolean unused =
+        map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(1, Long.MAX_VALUE));
     map.endScan();
   }
 
@@ -292,13 +293,14 @@ class NftMapTrackerTest {
     poll(ONE, LIFE);
     intake.clearOfferedMutations();
     map.beginScan();
-    assertThat(map.unseenKeys(10, Long.MAX_VALUE)).containsExactly(CLIENT);
+    assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).containsExactly(CLIENT);
     boolean unused = map.onElementSeen(element(ONE, LIFE), 0);
-    assertThat(map.removeUnseen(List.of(CLIENT))).isFalse();
+    assertThat(map.removeElementsNotSeenInThisScan(List.of(CLIENT))).isFalse();
     assertThat(intake.offeredMutations()).isEmpty();
 
     map.beginScan();
-    assertThat(map.removeUnseen(map.unseenKeys(10, Long.MAX_VALUE))).isTrue();
+    assertThat(map.removeElementsNotSeenInThisScan(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)))
+        .isTrue();
     assertThat(intake.table().get(key())).isNull();
     assertThat(map.isElementKnown(CLIENT)).as("while the deletion is not confirmed").isTrue();
     reporter.confirm();
@@ -322,7 +324,7 @@ class NftMapTrackerTest {
   @Test
   void elementsWithoutAnExpiryAreNotReplicated() {
     assertThat(map.onElementSeen(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
-    assertThat(map.unseenKeys(10, Long.MAX_VALUE)).isEmpty();
+    assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).isEmpty();
     assertThat(Optional.ofNullable(intake.table().get(key()))).isEmpty();
   }
 }

@@ -232,7 +232,7 @@ class NftSourceKernelTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 10_000);
 
     reloadRuleset();
-    await().atMost(AWAIT_TIMEOUT).until(() -> intake.replacementCount() == 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> intake.restoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(10_000);
 
     source.stop();
@@ -242,7 +242,7 @@ class NftSourceKernelTest {
     await().until(() -> pollCount() > pollsBefore + 1);
     namespace.run("nft", "flush map " + MAP);
     await().atMost(AWAIT_TIMEOUT).until(() -> replicatedCount() == 0);
-    assertThat(intake.replacementCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
   }
 
   /** The poll interval is one hour, so only a connection event can reveal the new client. */

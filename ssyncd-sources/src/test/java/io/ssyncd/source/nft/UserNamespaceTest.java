@@ -51,7 +51,7 @@ class UserNamespaceTest {
   }
 
   @Test
-  void receivesEventsAndWritesALargeBatch() {
+  void netfilterEventsAndLargeMapWritesWorkInsideUserNamespace() {
     assumeTrue(
         ExternalCommand.run(List.of("unshare", "-Urn", "true")).exit() == 0, "user namespaces");
     String java = ProcessHandle.current().info().command().orElseThrow();

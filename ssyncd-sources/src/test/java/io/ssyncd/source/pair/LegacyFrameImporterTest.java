@@ -108,7 +108,7 @@ class LegacyFrameImporterTest {
   void sessionsAreStoredByLabelOnceAllMembersSupportLabels() throws Exception {
     config = farm(2, 1);
     receiveSession(0, "before", T0);
-    cluster.enableLabels();
+    cluster.enableStableSessionIds();
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     receiveSession(1, "unknown", T0);
@@ -212,7 +212,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void newerSessionWinsAndRefreshesAreThrottled() throws Exception {
+  void importsSessionOnlyIfSufficientlyNewerThanReplicatedVersion() throws Exception {
     config = farm(1, 1);
     cluster.apply(new Mutation.Put(session(0, "a", T0 + 5_000)));
     receiveSession(0, "a", T0);
@@ -227,7 +227,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void rejectsIdsThatAreAmbiguousInOneByte() throws Exception {
+  void rejectsSessionIfOneByteIdMatchesSeveralServicesOrBackends() throws Exception {
     config = farm(300, 1);
     receiveSession(44, "a", T0);
     assertThat(sessions()).isZero();
@@ -272,7 +272,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void agesAreEstimatedFromTheNewestTimestampAndCorrectedByLiveUpdates() throws Exception {
+  void liveUpdateCorrectsEstimatedLastSeenTimesOfImportedEntries() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -338,9 +338,12 @@ class LegacyFrameImporterTest {
 
   @Test
   void timestampRingsAreOrderedOldestFirst() {
-    assertThat(RecentEntryImporter.oldestFirst(new long[] {7, 5, 6}, 1)).containsExactly(5, 6, 7);
-    assertThat(RecentEntryImporter.oldestFirst(new long[] {5, 6, 7}, 3)).containsExactly(5, 6, 7);
-    assertThat(RecentEntryImporter.oldestFirst(new long[] {7, 5, 6}, 0)).containsExactly(5, 6, 7);
+    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 1))
+        .containsExactly(5, 6, 7);
+    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}, 3))
+        .containsExactly(5, 6, 7);
+    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 0))
+        .containsExactly(5, 6, 7);
   }
 
   @Test
@@ -360,7 +363,7 @@ class LegacyFrameImporterTest {
    * centuries old.
    */
   @Test
-  void impossibleTimestampIsRejectedWithoutAffectingOtherAges() throws Exception {
+  void rejectsEntryWithImpossibleTimestampAndImportsOtherEntriesCorrectly() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, Long.MAX_VALUE / 2000), false);
@@ -398,7 +401,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void delayedDeletionSparesRecordsUsedInTheClusterMeanwhile() throws Exception {
+  void cancelsDelayedDeletionIfClientUsesTheRecordInTheNewCluster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);

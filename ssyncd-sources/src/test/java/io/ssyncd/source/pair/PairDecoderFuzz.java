@@ -19,8 +19,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 class PairDecoderFuzz {
   static Stream<byte[]> captures() {
     return Stream.of(
-        ProtocolCaptures.bytes("50"),
-        ProtocolCaptures.bytes("51"),
+        ProtocolCaptures.readCapture("50"),
+        ProtocolCaptures.readCapture("51"),
         LegacyMasterSimulator.recentFrame(1, "T1", "10.0.0.1", 64, 2, 5, 6, 4),
         LegacyMasterSimulator.recentFrame(2, "T1", "10.0.0.1", 0, 0));
   }

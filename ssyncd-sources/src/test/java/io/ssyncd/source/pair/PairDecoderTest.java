@@ -40,8 +40,8 @@ class PairDecoderTest {
             new PairFrame.Session(ALPHA, true),
             new PairFrame.Session(used, false),
             new PairFrame.SessionGone(ALPHA.key()));
-    assertThat(PairFrames.decode(ProtocolCaptures.bytes("51")).frames()).isEqualTo(expected);
-    assertThat(PairFrames.decodeByteByByte(ProtocolCaptures.bytes("51")).frames())
+    assertThat(PairFrames.decode(ProtocolCaptures.readCapture("51")).frames()).isEqualTo(expected);
+    assertThat(PairFrames.decodeByteByByte(ProtocolCaptures.readCapture("51")).frames())
         .isEqualTo(expected);
   }
 
@@ -50,14 +50,14 @@ class PairDecoderTest {
     ByteBuffer hello = ByteBuffer.allocate(PairEncoder.MAX_FRAME);
     PairEncoder.syncRequest(hello);
     assertThat(Arrays.copyOf(hello.array(), hello.position()))
-        .isEqualTo(ProtocolCaptures.bytes("50"));
-    assertThat(PairFrames.decode(ProtocolCaptures.bytes("50")).frames())
+        .isEqualTo(ProtocolCaptures.readCapture("50"));
+    assertThat(PairFrames.decode(ProtocolCaptures.readCapture("50")).frames())
         .containsExactly(new PairFrame.SyncRequest());
   }
 
   @Test
   void legacyMasterSimulatorAndEncoderProduceTheCapturedBytes() {
-    byte[] captured = Arrays.copyOfRange(ProtocolCaptures.bytes("51"), 22, 66);
+    byte[] captured = Arrays.copyOfRange(ProtocolCaptures.readCapture("51"), 22, 66);
     assertThat(
             LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "alpha", "10.0.0.1", 0x6b010930L))
         .isEqualTo(captured);

@@ -22,7 +22,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void aQuietTableIsReadAtTheInterval() {
+  void pollsUnchangedTableAtTheConfiguredInterval() {
     recordUnchangedPolls("T", 100_000);
     assertThat(schedule.due("T", 0)).isEqualTo(200 * MS);
   }
@@ -59,7 +59,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void aChangingTableIsReadFaster() {
+  void pollsTableMoreOftenAfterItChanges() {
     recordUnchangedPolls("T", 100_000);
     schedule.read("T", 0, 100_000, true);
     assertThat(schedule.due("T", 0)).isEqualTo(50 * MS);
@@ -78,7 +78,7 @@ class PollScheduleTest {
    * expensive.
    */
   @Test
-  void tableWithAVeryExpensiveFirstPollIsNotReadAgainImmediately() {
+  void delaysSecondPollIfFirstPollOfTableWasSlow() {
     schedule.read("T", 0, 3_000 * MS, false);
     assertThat(schedule.due("T", 0)).isEqualTo(15_000 * MS);
   }
@@ -145,7 +145,7 @@ class PollScheduleTest {
   }
 
   @Test
-  void tableBeingWrittenIsPolledSoonDespiteALongInterval() {
+  void retriesPollSoonIfTableWasLockedByAWriter() {
     PollSchedule seldom = new PollSchedule(Duration.ofSeconds(10));
     seldom.read("T", 0, 20_000, false);
     seldom.busy("T", 0);

@@ -18,7 +18,7 @@ class RecentlyCreatedRecordsTest {
   }
 
   @Test
-  void sessionKeyCountsAsRecentlyCreatedAgainOnlyAfterLongIdlePeriod() {
+  void recreatedSessionCountsAsNewOnlyAfterLongIdlePeriod() {
     assertThat(recordCreationAndCheckIfRecent(0)).isTrue();
     for (int i = 1; i <= 4; i++) {
       assertThat(recordCreationAndCheckIfRecent(i * EXPIRY_MS / 2)).isFalse();

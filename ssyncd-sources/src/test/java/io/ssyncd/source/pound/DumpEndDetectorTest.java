@@ -50,11 +50,11 @@ class DumpEndDetectorTest {
   }
 
   private Dump advance(int bytes, long atMs) throws IOException {
-    return dump.advance(bytes, atMs * MS, wire);
+    return dump.advanceAndReturnCompletedDump(bytes, atMs * MS, wire);
   }
 
   @Test
-  void dumpEndsOncePoundHasReadTheEndMarkerAndAllReceivedBytesAreRead() throws IOException {
+  void sessionDumpEndsWhenEndMarkerIsSentAndBothSocketQueuesAreDrained() throws IOException {
     assertThat(advance(0, 1)).isNull();
     wire.unsent = OptionalInt.of(0);
     dump.onCanary(CANARY);
@@ -103,12 +103,12 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void emptyResponseMeansPoundSendsNoSessionEvents() throws IOException {
+  void emptySessionDumpShowsThatPoundHasStoppedSendingEvents() throws IOException {
     assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
-  void dumpLackingTheCurrentProbeSessionDoesNotProveThatPoundSendsEvents() throws IOException {
+  void poundLivenessStaysUnknownIfDumpContainsOnlyAnOutdatedProbeSession() throws IOException {
     dump.onCanary(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

@@ -139,7 +139,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  void rejectsALineThatPoundWouldSplit() throws Exception {
+  void rejectsConfigLineLongerThanPoundsLimit() throws Exception {
     String longest = "# " + "x".repeat(PoundConfigLineReader.MAX_LINE_BYTES - 2);
     assertThat(FarmConfig.read(file("good.cfg", longest + "\n" + longest)).listeners()).isEmpty();
     Path bad = file("bad.cfg", "\n" + longest + "x\n");

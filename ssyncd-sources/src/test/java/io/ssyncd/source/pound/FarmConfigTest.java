@@ -335,7 +335,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void aLineEndsBeforeItsFirstCarriageReturn() throws Exception {
+  void ignoresRestOfLineAfterCarriageReturn() throws Exception {
     FarmConfig config =
         FarmConfig.read(file("cr.cfg", "ListenHTTP\r\nAddress ::1\rEnd\nPort 1\r\nEnd\rEnd"));
 

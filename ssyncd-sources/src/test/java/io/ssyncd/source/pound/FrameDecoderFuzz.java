@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class FrameDecoderFuzz {
   static Stream<byte[]> captures() {
-    return ProtocolCaptures.NAMES.stream().map(ProtocolCaptures::bytes);
+    return ProtocolCaptures.NAMES.stream().map(ProtocolCaptures::readCapture);
   }
 
   @MethodSource("captures")

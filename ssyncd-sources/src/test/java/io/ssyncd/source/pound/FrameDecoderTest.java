@@ -36,7 +36,7 @@ class FrameDecoderTest {
   @ParameterizedTest
   @MethodSource("captures")
   void decodesACapturedStreamCompletely(String capture) {
-    byte[] bytes = ProtocolCaptures.bytes(capture);
+    byte[] bytes = ProtocolCaptures.readCapture(capture);
 
     Frames.Decoded decoded = Frames.decode(bytes);
 
@@ -47,7 +47,7 @@ class FrameDecoderTest {
   @ParameterizedTest
   @MethodSource("captures")
   void decodesAFrameSplitAtAnyPosition(String capture) {
-    byte[] bytes = ProtocolCaptures.bytes(capture);
+    byte[] bytes = ProtocolCaptures.readCapture(capture);
     Frames.Decoded whole = Frames.decode(bytes);
 
     for (int first = 0; first <= bytes.length; first++) {
@@ -71,7 +71,7 @@ class FrameDecoderTest {
     List<String> names = captures().toList();
     for (int i = 0; i < 500; i++) {
       String capture = names.get(random.nextInt(names.size()));
-      stream.writeBytes(ProtocolCaptures.bytes(capture));
+      stream.writeBytes(ProtocolCaptures.readCapture(capture));
       expected.addAll(Frames.CAPTURED.get(capture));
     }
     byte[] bytes = stream.toByteArray();
@@ -89,7 +89,7 @@ class FrameDecoderTest {
   @Test
   void decodesListenerServiceAndBackendIdsWithoutTruncation() {
     for (long id : new long[] {300, 0x1_0000, 0x7FFF_FFFFL, 0x8000_0000L, 0xFFFF_FFFFL}) {
-      byte[] bytes = ProtocolCaptures.bytes("10");
+      byte[] bytes = ProtocolCaptures.readCapture("10");
       for (int i = 0; i < 12; i++) {
         bytes[9 + i] = (byte) (id >> (8 * (i % 4)));
       }
@@ -107,7 +107,7 @@ class FrameDecoderTest {
   @Test
   void ignoresTheFrameSizeField() {
     for (int size : new int[] {0, 5, 0x7F, 0x80, 0xFFFF}) {
-      byte[] bytes = ProtocolCaptures.bytes("10");
+      byte[] bytes = ProtocolCaptures.readCapture("10");
       bytes[3] = (byte) size;
       bytes[4] = (byte) (size >> 8);
 
@@ -117,7 +117,7 @@ class FrameDecoderTest {
 
   @Test
   void incompleteFrameIsBufferedAndCounted() {
-    byte[] bytes = ProtocolCaptures.bytes("02");
+    byte[] bytes = ProtocolCaptures.readCapture("02");
     byte[] cutOff = Arrays.copyOf(bytes, 60);
 
     Frames.Decoded decoded = Frames.decode(cutOff);
@@ -149,7 +149,7 @@ class FrameDecoderTest {
         "42 | 0x80 | has the invalid last-access time 9223372038650006624",
       })
   void invalidFrameIsReportedWithItsOffset(int index, String value, String message) {
-    byte[] good = ProtocolCaptures.bytes("10");
+    byte[] good = ProtocolCaptures.readCapture("10");
     byte[] bad = good.clone();
     bad[index] = (byte) (int) Integer.decode(value);
     byte[] stream = Arrays.copyOf(good, 3 * good.length);
@@ -170,7 +170,7 @@ class FrameDecoderTest {
   @Test
   void corruptStreamsDecodeIndependentlyOfFragmentation() {
     Random random = Seed.random();
-    List<byte[]> captures = captures().map(ProtocolCaptures::bytes).toList();
+    List<byte[]> captures = captures().map(ProtocolCaptures::readCapture).toList();
     for (int round = 0; round < 20_000; round++) {
       byte[] bytes = captures.get(random.nextInt(captures.size())).clone();
       for (int flips = random.nextInt(4); flips >= 0; flips--) {
@@ -185,13 +185,13 @@ class FrameDecoderTest {
 
   @Test
   void rejectsAWriteFrameWithAnEmptyKey() {
-    assertThat(Frames.decode(ProtocolCaptures.bytes("34")).fault())
+    assertThat(Frames.decode(ProtocolCaptures.readCapture("34")).fault())
         .isEqualTo("the frame at byte 0 has an empty key");
   }
 
   @Test
   void rejectsTheLegacyPairHandshake() {
-    assertThat(Frames.decode(ProtocolCaptures.bytes("50")).fault())
+    assertThat(Frames.decode(ProtocolCaptures.readCapture("50")).fault())
         .isEqualTo("the frame at byte 0 has the unknown type 8");
   }
 
@@ -203,7 +203,7 @@ class FrameDecoderTest {
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(new byte[] {1}), frames::add))
         .isInstanceOf(MalformedFrameException.class);
     assertThatThrownBy(
-            () -> decoder.feed(ByteBuffer.wrap(ProtocolCaptures.bytes("10")), frames::add))
+            () -> decoder.feed(ByteBuffer.wrap(ProtocolCaptures.readCapture("10")), frames::add))
         .isInstanceOfSatisfying(
             MalformedFrameException.class, e -> assertThat(e.offset()).isZero());
     assertThat(frames).isEmpty();
@@ -212,7 +212,7 @@ class FrameDecoderTest {
   @Test
   void decodingResumesAtTheNextFrameAfterTheConsumerThrows() throws Exception {
     FrameDecoder decoder = new FrameDecoder(Frames.FARM);
-    ByteBuffer in = ByteBuffer.wrap(ProtocolCaptures.bytes("02"));
+    ByteBuffer in = ByteBuffer.wrap(ProtocolCaptures.readCapture("02"));
     List<Frame> frames = new ArrayList<>();
 
     assertThatThrownBy(
@@ -230,7 +230,7 @@ class FrameDecoderTest {
 
   @Test
   void decodesFramesFromADirectByteBuffer() throws Exception {
-    byte[] bytes = ProtocolCaptures.bytes("28");
+    byte[] bytes = ProtocolCaptures.readCapture("28");
     ByteBuffer direct = ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
     List<Frame> frames = new ArrayList<>();
 

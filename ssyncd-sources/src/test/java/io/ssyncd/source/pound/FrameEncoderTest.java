@@ -21,8 +21,8 @@ class FrameEncoderTest {
     ByteBuffer frame = ByteBuffer.allocate(FrameEncoder.MAX_FRAME);
     assertThat(FrameEncoder.syncRequest("f1", frame)).isEqualTo(9);
     assertThat(written(frame))
-        .isEqualTo(ProtocolCaptures.bytes("01"))
-        .isEqualTo(ProtocolCaptures.bytes("31"));
+        .isEqualTo(ProtocolCaptures.readCapture("01"))
+        .isEqualTo(ProtocolCaptures.readCapture("31"));
   }
 
   @Test
@@ -31,7 +31,7 @@ class FrameEncoderTest {
     int length =
         FrameEncoder.write(session(3, Bytes.utf8("k1"), "127.0.0.1:18001", 0x6b010930L), frame);
     assertThat(length).isEqualTo(50);
-    assertThat(written(frame)).isEqualTo(ProtocolCaptures.bytes("32"));
+    assertThat(written(frame)).isEqualTo(ProtocolCaptures.readCapture("32"));
   }
 
   @Test
@@ -152,7 +152,7 @@ class FrameEncoderTest {
 
       FrameEncoder.write(session(3, Bytes.utf8("k1"), "127.0.0.1:18001", 0x6b010930L), frame);
 
-      assertThat(written(frame)).isEqualTo(ProtocolCaptures.bytes("32"));
+      assertThat(written(frame)).isEqualTo(ProtocolCaptures.readCapture("32"));
       assertThat(frame.order()).isEqualTo(order);
     }
   }

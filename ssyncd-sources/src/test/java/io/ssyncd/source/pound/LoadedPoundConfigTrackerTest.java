@@ -43,7 +43,7 @@ class LoadedPoundConfigTrackerTest {
    * its source.
    */
   @Test
-  void fileWithACtimeAfterPoundsStartIsNotTheLoadedConfiguration() throws Exception {
+  void loadedConfigIsUnknownIfFileChangedAfterPoundStarted() throws Exception {
     assertThat(read()).isNull();
   }
 
@@ -57,7 +57,7 @@ class LoadedPoundConfigTrackerTest {
       Files.deleteIfExists(link);
       Files.createSymbolicLink(link, Path.of("v1"));
     } while (!ctimeOf(link).isAfter(ctimeOf(moved)));
-    assertThat(PoundFarm.read(link.resolve("shop.cfg"), FARM).lastChanged())
+    assertThat(PoundFarm.read(link.resolve("shop.cfg"), FARM).configChangeTime())
         .isEqualTo(ctimeOf(link));
   }
 
@@ -71,14 +71,14 @@ class LoadedPoundConfigTrackerTest {
    * the wrong backend.
    */
   @Test
-  void fileChangedJustAfterTheForkIsNotTheLoadedConfiguration() throws Exception {
+  void loadedConfigIsUnknownIfFileChangedJustAfterPoundForkedItsWorker() throws Exception {
     Process monitor = new ProcessBuilder("sh", "-c", "( echo; read x; exit 0 ); exit 0").start();
     try {
       assertThat(monitor.getInputStream().read()).isPositive();
       long pid = monitor.children().findFirst().orElseThrow().pid();
       PeerProcess worker = PeerProcess.findRunning(pid).orElseThrow();
       PoundFarm farm = PoundFarm.read(cfg, FARM);
-      long changedMs = farm.lastChanged().toEpochMilli();
+      long changedMs = farm.configChangeTime().toEpochMilli();
       LoadedPoundConfigTracker read = new LoadedPoundConfigTracker(Optional.empty());
       read.onFileRead(farm);
 

@@ -35,7 +35,7 @@ class MirrorTest {
   }
 
   @Test
-  void removeIfNotSeenSinceKeepsSessionsThatFailThePredicate() {
+  void keepsSessionMissingFromDumpIfRemovalFilterRejectsIt() {
     mirror.put(session(0, "a"), 1);
     assertThat(mirror.removeIfNotSeenSince(2, session -> false)).isEmpty();
     assertThat(mirror.size()).isEqualTo(1);

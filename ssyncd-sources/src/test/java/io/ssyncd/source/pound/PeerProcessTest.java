@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class PeerProcessTest {
   @Test
-  void processEqualsOnlyItself() throws Exception {
+  void processIdentityIsStableAndDiffersBetweenProcesses() throws Exception {
     ProcessHandle self = ProcessHandle.current();
     PeerProcess first = PeerProcess.findRunning(self.pid()).orElseThrow();
     assertThat(PeerProcess.findRunning(self.pid())).contains(first);
@@ -21,7 +21,7 @@ class PeerProcessTest {
   }
 
   @Test
-  void configurationTimeIsTheProcessStartTime() {
+  void estimatesThatProcessReadItsConfigFileAtStartup() {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
@@ -31,7 +31,7 @@ class PeerProcessTest {
   }
 
   @Test
-  void configurationTimeIsTheForkTimeOnlyForTheFirstWorker() {
+  void configReadTimeIsForkTimeForFirstWorkerAndParentStartForLaterWorkers() {
     assertThat(PeerProcess.estimateConfigReadTicks(1000, 1040)).isEqualTo(1040);
     assertThat(PeerProcess.estimateConfigReadTicks(1000, 90_000)).as("a later one").isEqualTo(1000);
   }

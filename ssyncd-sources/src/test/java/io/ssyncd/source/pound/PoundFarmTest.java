@@ -176,7 +176,7 @@ class PoundFarmTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("changes")
-  void afterConfigChangeSessionMapsToTheSameServiceAndBackendOrIsRejected(
+  void configChangeNeverMapsSessionToADifferentServiceOrBackend(
       String change, String before, String after, Object expected) throws Exception {
     HttpSession session = farm(before).labelled(sessionAt(0, 0, 1)).orElseThrow();
     PoundFarm.Place place = farm(after).place(session);
@@ -194,7 +194,7 @@ class PoundFarmTest {
    * their values must never change.
    */
   @Test
-  void labelsMatchTheReleasedValues() throws Exception {
+  void stableServiceAndBackendIdsMatchThoseOfEarlierReleases() throws Exception {
     PoundFarm farm = farm(on80(WEB, PLAIN));
     List<String> labels = new ArrayList<>();
     for (int service = 0; service < 2; service++) {
@@ -237,7 +237,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void positionalIdsStayValidWhileTheBackendAddressMatches() throws Exception {
+  void acceptsSessionWithConfigIndexesOnlyIfBackendAddressStillMatches() throws Exception {
     PoundFarm farm = farm(on80(WEB, API));
     assertThat(farm.place(sessionAt(0, 1, 0)).session()).isEqualTo(sessionAt(0, 1, 0));
     assertThat(farm.place(sessionAt(0, 2, 0)).reason()).isEqualTo(Reason.UNKNOWN_SERVICE);
@@ -248,7 +248,7 @@ class PoundFarmTest {
   }
 
   @Test
-  void sessionsOfEmergencyOrUnknownBackendsHaveNoLabel() throws Exception {
+  void assignsNoStableIdsToSessionsOfEmergencyOrUnknownBackends() throws Exception {
     PoundFarm farm = farm(on80(WEB));
     HttpSession emergency =
         new HttpSession(sessionAt(0, 0, 0).key(), 0, Bytes.utf8("10.9.9.9"), 5_000);

@@ -34,16 +34,16 @@ class PoundLinkConfigTest {
         "..",
         "\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9\u00e9"
       })
-  void aFarmNameThatIsNoFileNameIsRefused(String name) {
+  void rejectsFarmNameThatIsNotAValidFileName(String name) {
     assertThatThrownBy(() -> PoundLinkConfig.of(name)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
   void backoffGrowsUpToItsMaximum() {
     Backoff backoff = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2)).newBackoff();
-    assertThat(Stream.generate(backoff::next).limit(9).map(Duration::toMillis))
+    assertThat(Stream.generate(backoff::nextDelay).limit(9).map(Duration::toMillis))
         .containsExactly(20L, 40L, 80L, 160L, 320L, 640L, 1_280L, 2_000L, 2_000L);
-    assertThat(new BackOff(Duration.ofSeconds(3), Duration.ofSeconds(2)).newBackoff().next())
+    assertThat(new BackOff(Duration.ofSeconds(3), Duration.ofSeconds(2)).newBackoff().nextDelay())
         .hasSeconds(2);
   }
 

@@ -21,7 +21,7 @@ class PoundMonitorTest {
 
   /** The test simulates a Pound process that keeps running but stops reading its socket. */
   @Test
-  void aPingFindsAnIdlePoundThatStoppedReading() throws IOException {
+  void healthProbeDetectsThatIdlePoundStoppedReadingItsSocket() throws IOException {
     PoundLinkConfig config =
         PoundLinkConfig.of("f1")
             .withSocketDirectory(directory)

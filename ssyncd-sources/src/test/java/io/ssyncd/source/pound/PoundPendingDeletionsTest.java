@@ -23,7 +23,7 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void aSecondDeletionDoesNotProlongTheFirst() {
+  void keepsOriginalDeadlineWhenSessionIsDeletedTwice() {
     held.add(key(0, "a"), 0L, 1000);
     held.add(key(0, "a"), 0L, 5000);
     assertThat(held.dueKeys(1000)).hasSize(1);
@@ -31,15 +31,15 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void reportedDeletionIsKeptUntilConfirmed() {
+  void submittedDeletionStaysPendingUntilCommitted() {
     held.add(key(0, "a"), 0L, 1000);
-    held.markReported(key(0, "a"));
+    held.markDeletionSubmitted(key(0, "a"));
     assertThat(held.dueKeys(1000)).isEmpty();
-    assertThat(held.unreportedCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
-    assertThat(held.unconfirmedKeys()).containsExactly(key(0, "a"));
-    held.markAllUnreported();
+    assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
+    assertThat(held.submittedButUncommittedKeys()).containsExactly(key(0, "a"));
+    held.markAllForResubmission();
     assertThat(held.dueKeys(1000)).containsExactly(key(0, "a"));
-    held.markReported(key(0, "a"));
+    held.markDeletionSubmitted(key(0, "a"));
     held.markCommitted(key(0, "a"));
     assertThat(held.size()).isZero();
   }
@@ -56,17 +56,17 @@ class PoundPendingDeletionsTest {
   }
 
   @Test
-  void droppingAServiceKeepsOtherServicesAndReportedDeletions() {
+  void discardsOnlyUnsubmittedDeletionsOfTheGivenService() {
     held.add(key(0, "a"), 0L, 1);
     held.add(key(0, "told"), 1L, 1);
-    held.markReported(key(0, "told"));
+    held.markDeletionSubmitted(key(0, "told"));
     held.add(key(1, "b"), 0L, 1);
     Mirror.ServiceId service = Mirror.ServiceId.of(key(0, "a"));
-    assertThat(held.affectedBackends(service)).containsExactly(0L, 1L);
+    assertThat(held.backendsOfDeletedSessions(service)).containsExactly(0L, 1L);
     held.discardUnsubmittedDeletions(service);
     assertThat(held.discardedCount()).isEqualTo(1);
-    assertThat(held.unreportedCount(service)).isZero();
-    assertThat(held.affectedBackends(service)).isEmpty();
+    assertThat(held.unsubmittedDeletionCount(service)).isZero();
+    assertThat(held.backendsOfDeletedSessions(service)).isEmpty();
     assertThat(held.dueKeys(1)).containsExactly(key(1, "b"));
     assertThat(held.contains(key(0, "told"))).isTrue();
   }
@@ -78,6 +78,6 @@ class PoundPendingDeletionsTest {
     held.cancel(key(0, "never-deleted"));
     assertThat(held.cancelledCount()).isEqualTo(1);
     assertThat(held.dueKeys(1)).isEmpty();
-    assertThat(held.unreportedCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
+    assertThat(held.unsubmittedDeletionCount(Mirror.ServiceId.of(key(0, "a")))).isZero();
   }
 }

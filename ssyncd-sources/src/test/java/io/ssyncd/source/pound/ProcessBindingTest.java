@@ -11,38 +11,38 @@ class ProcessBindingTest {
   private final ProcessBinding binding = new ProcessBinding();
 
   @Test
-  void acceptsOnlyTheProcessThatSessionsWereWrittenTo() {
-    binding.bind(FIRST, FIRST);
-    assertThat(binding.accepts(FIRST)).isTrue();
-    assertThat(binding.accepts(SECOND)).isFalse();
-    binding.bind(SECOND, SECOND);
-    assertThat(binding.accepts(SECOND)).isTrue();
+  void acceptsOnlyThePoundProcessThatReceivedTheRestoredSessions() {
+    binding.selectProcessToReplicate(FIRST, FIRST);
+    assertThat(binding.checkProcessAndRememberRestart(FIRST)).isTrue();
+    assertThat(binding.checkProcessAndRememberRestart(SECOND)).isFalse();
+    binding.selectProcessToReplicate(SECOND, SECOND);
+    assertThat(binding.checkProcessAndRememberRestart(SECOND)).isTrue();
   }
 
   @Test
-  void rejectsAProcessThatStartedAfterTheWrite() {
-    binding.bind(SECOND, FIRST);
-    assertThat(binding.accepts(SECOND)).isFalse();
+  void rejectsPoundProcessStartedAfterSessionsWereRestored() {
+    binding.selectProcessToReplicate(SECOND, FIRST);
+    assertThat(binding.checkProcessAndRememberRestart(SECOND)).isFalse();
   }
 
   @Test
-  void acceptsTheCurrentProcessIfNothingWasWritten() {
-    binding.bind(FIRST, null);
-    assertThat(binding.accepts(FIRST)).isTrue();
+  void acceptsRunningPoundProcessIfNoSessionsWereRestored() {
+    binding.selectProcessToReplicate(FIRST, null);
+    assertThat(binding.checkProcessAndRememberRestart(FIRST)).isTrue();
   }
 
   @Test
-  void rejectsPoundProcessThatConnectsOnlyAfterBinding() {
-    binding.bind(null, null);
-    assertThat(binding.accepts(FIRST)).isFalse();
+  void rejectsPoundProcessIfNoneWasConnectedAtBindTime() {
+    binding.selectProcessToReplicate(null, null);
+    assertThat(binding.checkProcessAndRememberRestart(FIRST)).isFalse();
   }
 
   @Test
-  void replacementProcessIsRejectedOnlyOnce() {
-    binding.bind(FIRST, FIRST);
-    assertThat(binding.accepts(SECOND)).isFalse();
+  void acceptsRestartedPoundOnSecondAttemptEvenIfSessionRestoreFailed() {
+    binding.selectProcessToReplicate(FIRST, FIRST);
+    assertThat(binding.checkProcessAndRememberRestart(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway
-    binding.bind(SECOND, FIRST);
-    assertThat(binding.accepts(SECOND)).isTrue();
+    binding.selectProcessToReplicate(SECOND, FIRST);
+    assertThat(binding.checkProcessAndRememberRestart(SECOND)).isTrue();
   }
 }

@@ -10,7 +10,7 @@ class ReadBackScheduleTest {
   private final ReadBackSchedule schedule = new ReadBackSchedule();
 
   @Test
-  void dumpOfSmallFarmIsDueOnceAQuarterOfItsSessionsWereWritten() {
+  void requestsDumpOfSmallFarmAfterWritingAQuarterOfItsSessions() {
     assertThat(schedule.isDumpDue(500, 1, 0)).isTrue();
     assertThat(schedule.isDumpDue(10_000, 100, 0)).isFalse();
     assertThat(schedule.isDumpDue(10_000, 2_500, 0)).isTrue();
@@ -20,7 +20,7 @@ class ReadBackScheduleTest {
   }
 
   @Test
-  void aLargeFarmIsDumpedOnlyAfterPoundDeletedASessionEarly() {
+  void requestsDumpOfLargeFarmOnlyIfPoundDeletedAnUnexpiredSession() {
     assertThat(schedule.isDumpDue(1_000, 500_000, 0)).isFalse();
     schedule.onSessionDeletedBeforeExpiry();
     assertThat(schedule.isDumpDue(100_000, 1, 0)).isTrue();
@@ -29,7 +29,7 @@ class ReadBackScheduleTest {
   }
 
   @Test
-  void noDumpIsDueWhilePoundIsExpectedToRemoveExpiredSessions() {
+  void postponesSessionDumpDuringPoundsPeriodicExpirySweep() {
     schedule.onSessionExpired(0);
     assertThat(schedule.isDumpDue(500, 1, 50 * SECOND)).isTrue();
     assertThat(schedule.isDumpDue(500, 1, 60 * SECOND)).isFalse();

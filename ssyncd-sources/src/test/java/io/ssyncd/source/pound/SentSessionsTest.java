@@ -31,7 +31,7 @@ class SentSessionsTest {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {
       sent.add(List.of(session(nowMs, nowMs)));
-      sent.pruneIfDue();
+      sent.removeExpiredSessionsIfDue();
     }
 
     assertThat(reported.size()).isZero();
@@ -40,7 +40,7 @@ class SentSessionsTest {
   }
 
   @Test
-  void aSessionThatIsSentAgainDuringARemovalStays() {
+  void keepsSessionThatIsResentWhileItsOldVersionIsBeingRemoved() {
     sent.add(List.of(session(1, 1_000)));
 
     sent.removeIf(

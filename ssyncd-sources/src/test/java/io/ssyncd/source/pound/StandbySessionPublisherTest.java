@@ -46,7 +46,7 @@ class StandbySessionPublisherTest {
 
   @ParameterizedTest
   @ValueSource(longs = {-3_600_000, 0, 3_600_000})
-  void dumpedSessionsAreFilteredByClusterTime(long errorMs) {
+  void publishesOnlySessionsUsedSinceBecomingStandbyDespiteClockSkew(long errorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + errorMs, () -> 0);
     clock.setPeerClocks(List.of(NOW_MS, NOW_MS));
     PoundLinkConfig config = PoundLinkConfig.of("f1").withClock(clock);
@@ -57,7 +57,7 @@ class StandbySessionPublisherTest {
               link,
               intake,
               NOW_MS - 1_500,
-              new PoundKeyScheme.Positions(),
+              new PoundKeyScheme.PositionBasedKeyScheme(),
               new RecentlyCreatedRecords());
       HttpSession recent = session("recent", NOW_MS);
       reports.onSessionReported(link.mirror().put(session("old", NOW_MS - 60_000), 0), true);

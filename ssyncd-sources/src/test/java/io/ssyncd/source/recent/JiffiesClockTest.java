@@ -79,7 +79,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void timesAreClampedToNowAndTo1970() {
+  void clampsConvertedTimestampsBetweenUnixEpochAndCurrentTime() {
     JiffiesMoment moment = moment(JiffiesWidth.BITS_64, 250, 1L << 33);
 
     assertThat(moment.toWallMs((1L << 33) + 99)).isEqualTo(WALL);
@@ -103,7 +103,7 @@ class JiffiesClockTest {
 
   @ParameterizedTest
   @CsvSource({"100", "250", "300", "1000"})
-  void rateIsDerivedFromTheUptime(int hz) {
+  void derivesKernelTickRateFromUptime(int hz) {
     long jiffies = (1L << 32) - 300L * hz + 5000L * hz + 25;
     JiffiesReader.Reading reading = new JiffiesReader.Reading(5_000_000_000_000L, jiffies);
 
@@ -136,8 +136,7 @@ class JiffiesClockTest {
 
   /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
-  void slowTimerListReadIsTimestampedAfterTheJiffiesValueWasSampled(@TempDir Path dir)
-      throws Exception {
+  void jiffiesSampleUsesEndTimeOfSlowTimerListRead(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =
@@ -168,7 +167,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void readingIsTimestampedAfterTheFirstReadOfTimerList() throws Exception {
+  void jiffiesSampleTimeIsTakenRightAfterFirstChunkOfTimerList() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(
@@ -247,7 +246,7 @@ class JiffiesClockTest {
    * calibration permanently.
    */
   @Test
-  void scratchTableReadingIsNotTimestampedBeforeAConcurrentWrite() throws Exception {
+  void jiffiesSampleTimeIsCorrectWhenAnotherWriterRefreshesTheProbeEntry() throws Exception {
     SharedTable files = new SharedTable();
 
     JiffiesReader.Reading reading =
@@ -275,7 +274,7 @@ class JiffiesClockTest {
    * error of 4 ms.
    */
   @Test
-  void temporarilyLateCounterIncreasesTheErrorEstimate() throws Exception {
+  void errorEstimateGrowsIfJiffiesCounterLagsDuringCalibration() throws Exception {
     FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
     kernel.jump(30_000_000);
     kernel.afterReadings(1 + JiffiesClock.READINGS / 2, () -> kernel.jump(-30_000_000));
@@ -287,7 +286,7 @@ class JiffiesClockTest {
   }
 
   @Test
-  void watchCalibratesTheClockAndKeepsCheckingIt() {
+  void backgroundThreadCalibratesClockAndKeepsSamplingJiffies() {
     FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     kernel.jump(30_000_000);
     JiffiesClock clock = new JiffiesClock(List.of(kernel), JiffiesWidth.BITS_64);
@@ -304,7 +303,7 @@ class JiffiesClockTest {
    * checked again.
    */
   @Test
-  void watchSurvivesAnUnexpectedException() {
+  void backgroundSamplingContinuesAfterUnexpectedException() {
     FakeJiffiesReader kernel = new FakeJiffiesReader(250, 4_294_000_000L);
     kernel.afterReadings(
         0,
@@ -322,7 +321,7 @@ class JiffiesClockTest {
    * was then 0.5 s off.
    */
   @Test
-  void temporarilyLateReadingsCauseNoRecalibration() throws Exception {
+  void keepsCalibrationWhenJiffiesCounterLagsBriefly() throws Exception {
     FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(1000);
     JiffiesClock clock = new JiffiesClock(List.of(kernel), JiffiesWidth.BITS_64);
     clock.moment();

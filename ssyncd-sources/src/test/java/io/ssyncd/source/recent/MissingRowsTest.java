@@ -41,7 +41,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
     await().until(() -> replicatedCount() == 0);
     awaitTwoPolls();
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(intake.offeredMutations()).hasSize(rows).allMatch(m -> m instanceof Mutation.Delete);
     assertThat(source.status().warnings()).isEmpty();
   }
@@ -57,12 +57,12 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(A, 0, then + 2),
         ParsedRecentRows.formatRow(B, 0, then + 1));
     await().until(() -> replicatedEntry(A) != null);
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void rowRemovedWhileTheSourceIsPausedIsDeletedInTheSameTerm() {
+  void replicatesRowDeletionMadeDuringPollingPauseOnlyIfTermIsUnchanged() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -98,7 +98,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void aRowThatWasPurgedWhileTheDaemonWasDownIsNotAdopted() {
+  void ignoresKernelRowThatClusterPurgedWhileDaemonWasDown() {
     intake.recordBulkDeletionTime(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
@@ -111,11 +111,11 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void recreatedTableIsWrittenBackAndDeletesNothing() {
+  void restoresReplicatedEntriesWhenKernelTableIsRecreated() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
 
-    await().until(() -> intake.replacementCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     awaitTwoPolls();
     assertThat(intake.offeredMutations()).isEmpty();
     assertThat(replicatedCount()).isEqualTo(2);
@@ -131,7 +131,7 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(B, 64, then + 500),
         ParsedRecentRows.formatRow(C, 64, then + 501));
 
-    await().until(() -> intake.replacementCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     awaitTwoPolls();
     assertThat(replicatedCount()).isEqualTo(3);
     assertThat(intake.offeredMutations()).allMatch(m -> m instanceof Mutation.Put);
@@ -154,7 +154,7 @@ class MissingRowsTest extends RecentSourceFixture {
     assertThat(intake.offeredMutations())
         .containsExactly(new Mutation.ClearScope(Scope.table("T")));
     assertThat(replicatedCount()).isZero();
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 
@@ -162,12 +162,12 @@ class MissingRowsTest extends RecentSourceFixture {
   void recreatedTableThatStaysEmptyTriggersOnlyOneRestoreRequest() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
-    await().until(() -> intake.replacementCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
 
     source.stop();
     source.start(intake);
     awaitTwoPolls();
-    assertThat(intake.replacementCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
@@ -180,19 +180,19 @@ class MissingRowsTest extends RecentSourceFixture {
       files.set("T", ParsedRecentRows.formatRow(A, 64, then + i));
       awaitTwoPolls();
     }
-    assertThat(intake.replacementCount()).isEqualTo(1);
+    assertThat(intake.restoreRequestCount()).isEqualTo(1);
     assertThat(replicatedCount()).isEqualTo(2);
   }
 
   @Test
-  void aModuleThatIsUnloadedDeletesNothing() {
+  void keepsReplicatedEntriesWhenXtRecentModuleIsUnloaded() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.setModuleLoaded(false);
 
     await().until(() -> !source.status().connected());
     assertThat(source.status().warnings()).extracting("code").contains("xt-recent-missing");
     files.setModuleLoaded(true);
-    await().until(() -> source.status().connected() && intake.replacementCount() == 1);
+    await().until(() -> source.status().connected() && intake.restoreRequestCount() == 1);
     assertThat(replicatedCount()).isEqualTo(1);
   }
 }

@@ -115,7 +115,7 @@ class RecentEntryExpiryTest {
   }
 
   @Test
-  void recreatedTableLosesExpiredRecordsAndTheRestIsWrittenBack() {
+  void restoresOnlyUnexpiredEntriesWhenKernelTableIsRecreated() {
     files.set(
         "T",
         row(A, MINUTE.plus(RecentEntryExpiry.GRACE).plusSeconds(1)),
@@ -125,7 +125,7 @@ class RecentEntryExpiryTest {
 
     files.recreate("T");
 
-    await().until(() -> intake.replacementCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     await().until(() -> !isReplicated("T", A));
     assertThat(isReplicated("T", B)).isTrue();
     assertThat(source.status().warnings())
@@ -141,7 +141,7 @@ class RecentEntryExpiryTest {
     files.set("T", row(C, Duration.ZERO));
 
     await().until(() -> isReplicated("T", C) && !isReplicated("T", A) && !isReplicated("T", B));
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
     assertThat(source.status().warnings()).isEmpty();
   }
 }

@@ -72,10 +72,10 @@ class RecentSourceTest extends RecentSourceFixture {
                     .extracting("code")
                     .contains("table-missing"));
     assertThat(replicatedCount()).isEqualTo(2);
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
 
     files.set("T");
-    await().until(() -> intake.replacementCount() == 1);
+    await().until(() -> intake.restoreRequestCount() == 1);
     await()
         .untilAsserted(
             () ->
@@ -86,7 +86,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void doesNotWarnAboutMissingXtRecentIfEntriesAreStoredInAnotherForm() {
+  void omitsMissingModuleWarningIfHostNeedsNoXtRecentTables() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     tables.takenInElsewhere(Scope.table("T")::equals);
     files.setModuleLoaded(false);
@@ -102,7 +102,7 @@ class RecentSourceTest extends RecentSourceFixture {
    * loaded.
    */
   @Test
-  void sourceThatIsNotStartedReportsWhetherXtRecentIsLoaded() {
+  void statusShowsWhetherXtRecentIsLoadedBeforePollingStarts() {
     assertThat(source.status().connected()).isTrue();
     files.setModuleLoaded(false);
     assertThat(source.status().connected()).isFalse();
@@ -157,7 +157,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void startupReportsOnlyRowsNewerThanTheirRecords() {
+  void firstScanReplicatesOnlyKernelRowsNewerThanReplicatedEntries() {
     long now = System.currentTimeMillis();
     intake.apply(new Mutation.Put(new RecentEntry(key(A), 64, now - 1000)));
     intake.apply(new Mutation.Put(new RecentEntry(key(B), 64, now - 300_000)));
@@ -199,7 +199,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void rowsWrittenBeforeADaemonRestartAreNotReported() {
+  void ignoresRowsThatDaemonItselfWroteBeforeRestarting() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000);
     intake.apply(new Mutation.Put(entry));
@@ -233,7 +233,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void nothingIsReportedAfterAStop() {
+  void publishesNoChangesAfterPollingIsStopped() {
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     source.stop();
     files.set("T", ParsedRecentRows.formatRow(A, 64, then, then + 1));
@@ -277,7 +277,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void fullTableOfNewerRowsCountsAsEvictionAndIsNotWrittenBack() {
+  void deletesEntriesThatNewClientsEvictedFromAFullKernelTable() {
     String[] old =
         IntStream.range(0, 100)
             .mapToObj(i -> ParsedRecentRows.formatRow(ParsedRecentRows.v4(10, 1, 0, i), 64, then))
@@ -292,7 +292,7 @@ class RecentSourceTest extends RecentSourceFixture {
 
     await().until(() -> intake.offeredMutations().size() == 200);
     assertThat(replicatedCount()).isEqualTo(100);
-    assertThat(intake.replacementCount()).isZero();
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   /**
@@ -300,7 +300,7 @@ class RecentSourceTest extends RecentSourceFixture {
    * all other tables.
    */
   @Test
-  void aNewClientDoesNotWaitForALongTableThatIsBeingRead() {
+  void replicatesNewClientOfSmallTableWhileLargeTableIsBeingScanned() {
     files.set("LONG", ParsedRecentRows.formatRow(A, 64, then));
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.makeReadEndless("LONG");

@@ -36,7 +36,11 @@ final class Balancer implements AutoCloseable {
    *
    * @param number the balancer's number, starting at 1
    */
-  Balancer(MishapTestbed.Setup setup, BalancerNetwork network, int number, Path clusterDirectory)
+  Balancer(
+      MishapTestbed.TestbedSettings setup,
+      BalancerNetwork network,
+      int number,
+      Path clusterDirectory)
       throws IOException, InterruptedException {
     Host host = network.hosts().get(number - 1);
     this.network = network;
@@ -110,7 +114,7 @@ final class Balancer implements AutoCloseable {
             "iptables-legacy-restore", directory.resolve("farm.iptables").toString(), "-w");
   }
 
-  void setForwarding(boolean on) throws IOException, InterruptedException {
+  void setIpForwarding(boolean on) throws IOException, InterruptedException {
     runShell("echo " + (on ? 1 : 0) + " >/proc/sys/net/ipv4/ip_forward");
   }
 
@@ -200,7 +204,7 @@ final class Balancer implements AutoCloseable {
    */
   void boot() throws IOException, InterruptedException {
     setLinkUp(true);
-    setForwarding(true);
+    setIpForwarding(true);
     loadNftRules();
     loadIptablesRules();
     startPound();

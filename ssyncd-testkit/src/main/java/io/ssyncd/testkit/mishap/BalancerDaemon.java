@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * process is running. Not thread-safe.
  */
 final class BalancerDaemon {
-  private final MishapTestbed.Setup setup;
+  private final MishapTestbed.TestbedSettings setup;
   private final Host host;
   private final String name;
   private final Path directory;
@@ -26,7 +26,7 @@ final class BalancerDaemon {
   private @Nullable DaemonProcess process;
 
   /** Writes the configuration, but does not start the daemon. */
-  BalancerDaemon(MishapTestbed.Setup setup, Host host, String name, Path directory)
+  BalancerDaemon(MishapTestbed.TestbedSettings setup, Host host, String name, Path directory)
       throws IOException {
     this.setup = setup;
     this.host = host;
@@ -80,7 +80,7 @@ final class BalancerDaemon {
             .replace("VIP", MishapFarms.VIP)
             .replace("GATE", setup.gate().toString())
             .replace("OVERRIDES", overrides)
-            .replace("KEYS", setup.certificates().toString())
+            .replace("KEYS", setup.certificateDirectory().toString())
             .replace("HOME", directory.toString()));
   }
 

@@ -34,7 +34,7 @@ final class BulkSessionGenerator {
   private final Duration limit;
 
   /** The numbers of requests that were served and that failed. */
-  record Result(long created, long failed) {}
+  record RequestCounts(long created, long failed) {}
 
   private BulkSessionGenerator(int count, int perSecond, Duration limit) {
     this.count = count;
@@ -46,7 +46,7 @@ final class BulkSessionGenerator {
    * Creates sessions by sending requests with new cookies, at most {@code perSecond} per second.
    * Returns after {@code count} requests or when the time limit expires.
    */
-  static Result generateSessions(
+  static RequestCounts generateSessions(
       NetworkNamespace clientHost, int count, int perSecond, Duration limit)
       throws IOException, InterruptedException {
     BulkSessionGenerator load = new BulkSessionGenerator(count, perSecond, limit);
@@ -58,7 +58,7 @@ final class BulkSessionGenerator {
             for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
               each.get();
             }
-            return new Result(load.created.get(), load.failed.get());
+            return new RequestCounts(load.created.get(), load.failed.get());
           });
     } finally {
       threads.shutdownNow();

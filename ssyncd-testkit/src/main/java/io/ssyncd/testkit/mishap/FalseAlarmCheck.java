@@ -28,7 +28,7 @@ final class FalseAlarmCheck {
   static void run(Duration duration, int rate, MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     int sessions = Math.toIntExact(rate * duration.toSeconds());
-    FutureTask<BulkSessionGenerator.Result> load =
+    FutureTask<BulkSessionGenerator.RequestCounts> load =
         new FutureTask<>(
             () ->
                 BulkSessionGenerator.generateSessions(
@@ -39,7 +39,7 @@ final class FalseAlarmCheck {
     int mostSessions = 0;
     Map<String, Integer> causes = new TreeMap<>();
     while (!load.isDone()) {
-      for (Status status : testbed.statuses()) {
+      for (Status status : testbed.fetchAllStatuses()) {
         polls++;
         mostSessions =
             Math.max(
@@ -60,7 +60,7 @@ final class FalseAlarmCheck {
       }
       Thread.sleep(POLL_MILLIS);
     }
-    BulkSessionGenerator.Result result = awaitLoadResult(load);
+    BulkSessionGenerator.RequestCounts result = awaitLoadResult(load);
     round.addNote(
         "%d new sessions with a TTL of %d s, %d failed requests, at most %d sessions at once"
             .formatted(
@@ -81,8 +81,8 @@ final class FalseAlarmCheck {
     }
   }
 
-  private static BulkSessionGenerator.Result awaitLoadResult(
-      Future<BulkSessionGenerator.Result> load) throws IOException, InterruptedException {
+  private static BulkSessionGenerator.RequestCounts awaitLoadResult(
+      Future<BulkSessionGenerator.RequestCounts> load) throws IOException, InterruptedException {
     try {
       return load.get();
     } catch (ExecutionException e) {

@@ -57,14 +57,15 @@ final class HandoverCheck {
     traffic.startNewClients(NEW_CLIENTS_PER_SECOND);
     Thread.sleep(MARGIN.toMillis());
     traffic.interruptionTracker().reset();
-    handover.apply(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
+    handover.startHandover(leader, roles.get(1 + random.nextInt(2))).ifPresent(round::fail);
     if (!Wait.until(
-        TAKEOVER_LIMIT, () -> testbed.statuses().stream().anyMatch(Status::isServing))) {
+        TAKEOVER_LIMIT,
+        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderWithVip))) {
       round.fail("No leader held the VIP within " + Wait.formatSeconds(TAKEOVER_LIMIT) + ".");
     }
-    round.recordStatuses("after the handover", testbed.statuses());
+    round.recordStatuses("after the handover", testbed.fetchAllStatuses());
     long servingAt = System.nanoTime();
-    handover.undo(leader);
+    handover.returnFormerLeaderToService(leader);
     // Wait until the former leader's daemon responds, so that JVM startup does not count as
     // recovery time. Ignore a timeout, because the subsequent wait for recovery reports a daemon
     // that never responds.
@@ -109,7 +110,10 @@ final class HandoverCheck {
         traffic.findBackendChanges(move -> !move.regular()).stream()
             .collect(
                 Collectors.partitioningBy(
-                    move -> testbed.vipMonitor().hasMovedAround(move.assignedAt(), NEAR_VIP_MOVE)));
+                    move ->
+                        testbed
+                            .vipMonitor()
+                            .hasVipMovedNearTime(move.assignedAt(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();

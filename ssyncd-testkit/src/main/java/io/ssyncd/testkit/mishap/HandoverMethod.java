@@ -23,7 +23,7 @@ enum HandoverMethod {
    * @param standby the member that requests leadership if the method is {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
-  Optional<String> apply(Balancer leader, Balancer standby)
+  Optional<String> startHandover(Balancer leader, Balancer standby)
       throws IOException, InterruptedException {
     return switch (this) {
       case SWITCH -> standby.daemon().runCommand("switch", "master");
@@ -41,7 +41,7 @@ enum HandoverMethod {
   }
 
   /** Returns the former leader to service. */
-  void undo(Balancer leader) throws IOException, InterruptedException {
+  void returnFormerLeaderToService(Balancer leader) throws IOException, InterruptedException {
     switch (this) {
       case DRAIN -> leader.daemon().restart();
       case CRASH -> leader.boot();

@@ -23,7 +23,7 @@ final class HttpResponder implements Closeable {
   private static final int IDLE_MILLIS = 30_000;
 
   /** Chooses the body of a response. */
-  interface Handler {
+  interface ResponseBodyProvider {
     /**
      * Returns the body, or empty for status 503.
      *
@@ -34,11 +34,11 @@ final class HttpResponder implements Closeable {
   }
 
   private final ServerSocket server;
-  private final Handler handler;
+  private final ResponseBodyProvider handler;
   private final ExecutorService threads = Executors.newCachedThreadPool();
 
   /** Listens on all addresses of the calling thread's network namespace. */
-  HttpResponder(int port, Handler handler) throws IOException {
+  HttpResponder(int port, ResponseBodyProvider handler) throws IOException {
     this.server = new ServerSocket(port, BACKLOG);
     this.handler = handler;
     threads.execute(this::acceptConnections);

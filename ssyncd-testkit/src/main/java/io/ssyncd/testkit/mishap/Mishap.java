@@ -11,9 +11,9 @@ import java.util.function.Consumer;
  * @param lastsUntilUndone whether the cluster stays impaired until the fault is undone; in CI mode
  *     the test then waits for the members to detect the fault
  */
-record Mishap(String name, boolean lastsUntilUndone, Action apply, Action undo) {
+record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAction undo) {
   /** Injects a fault into the testbed, or undoes one. */
-  interface Action {
+  interface FaultAction {
     void run(Target target) throws IOException, InterruptedException;
   }
 
@@ -44,12 +44,12 @@ record Mishap(String name, boolean lastsUntilUndone, Action apply, Action undo) 
   }
 
   /** Creates a fault that lasts until it is undone. */
-  static Mishap persistentFault(String name, Action apply, Action undo) {
+  static Mishap persistentFault(String name, FaultAction apply, FaultAction undo) {
     return new Mishap(name, true, apply, undo);
   }
 
   /** Creates a fault from which the cluster should recover automatically. */
-  static Mishap selfHealingFault(String name, Action apply) {
+  static Mishap selfHealingFault(String name, FaultAction apply) {
     return new Mishap(name, false, apply, target -> {});
   }
 }

@@ -24,13 +24,13 @@ import java.util.stream.Stream;
 final class MishapCatalog {
   static final List<Mishap> ALL =
       Stream.of(
-              kernelRuleMishaps(),
-              poundMishaps(),
-              daemonMishaps(),
-              keepalivedMishaps(),
-              networkMishaps(),
-              hostMishaps(),
-              operationalMishaps())
+              createFirewallRuleFaults(),
+              createPoundFaults(),
+              createDaemonFaults(),
+              createKeepalivedFaults(),
+              createNetworkFaults(),
+              createHostFaults(),
+              createOperatorCommandAndLoadFaults())
           .flatMap(List::stream)
           .toList();
 
@@ -47,9 +47,9 @@ final class MishapCatalog {
         .orElseThrow(() -> new IllegalArgumentException("There is no mishap named " + name + "."));
   }
 
-  private static List<Mishap> kernelRuleMishaps() {
-    Mishap.Action loadNft = target -> target.balancer().loadNftRules();
-    Mishap.Action loadIptables = target -> target.balancer().loadIptablesRules();
+  private static List<Mishap> createFirewallRuleFaults() {
+    Mishap.FaultAction loadNft = target -> target.balancer().loadNftRules();
+    Mishap.FaultAction loadIptables = target -> target.balancer().loadIptablesRules();
     String flushIptables = "iptables-legacy -w -t nat -F";
     return List.of(
         persistentFault(
@@ -95,8 +95,8 @@ final class MishapCatalog {
                         .formatted(MishapFarms.RECENT_TABLES.get(0)))),
         persistentFault(
             "forwarding-off",
-            target -> target.balancer().setForwarding(false),
-            target -> target.balancer().setForwarding(true)));
+            target -> target.balancer().setIpForwarding(false),
+            target -> target.balancer().setIpForwarding(true)));
   }
 
   private static void flushNft(Mishap.Target target, String object)
@@ -104,8 +104,8 @@ final class MishapCatalog {
     target.runShell("if nft list tables | grep -q shop; then nft flush " + object + "; fi");
   }
 
-  private static List<Mishap> poundMishaps() {
-    Mishap.Action restoreConfig = target -> target.pound().configure(MishapFarms.poundFarm());
+  private static List<Mishap> createPoundFaults() {
+    Mishap.FaultAction restoreConfig = target -> target.pound().configure(MishapFarms.poundFarm());
     List<String> fewer = MishapFarms.BACKENDS.subList(1, MishapFarms.BACKENDS.size());
     List<String> reordered = new ArrayList<>(MishapFarms.BACKENDS);
     Collections.reverse(reordered);
@@ -172,8 +172,8 @@ final class MishapCatalog {
     }
   }
 
-  private static List<Mishap> daemonMishaps() {
-    Mishap.Action start = target -> target.daemon().start();
+  private static List<Mishap> createDaemonFaults() {
+    Mishap.FaultAction start = target -> target.daemon().start();
     return List.of(
         persistentFault("daemon-killed", target -> target.daemon().kill(), start),
         persistentFault("daemon-stopped", target -> target.daemon().stop(), start),
@@ -218,8 +218,8 @@ final class MishapCatalog {
     target.daemon().restart();
   }
 
-  private static List<Mishap> keepalivedMishaps() {
-    Mishap.Action start = target -> target.balancer().startKeepalived();
+  private static List<Mishap> createKeepalivedFaults() {
+    Mishap.FaultAction start = target -> target.balancer().startKeepalived();
     return List.of(
         persistentFault("keepalived-stopped", target -> target.balancer().stopKeepalived(), start),
         persistentFault("keepalived-killed", target -> target.balancer().killKeepalived(), start),
@@ -236,7 +236,7 @@ final class MishapCatalog {
         selfHealingFault("keepalived-reloaded", target -> target.balancer().reloadKeepalived()));
   }
 
-  private static List<Mishap> networkMishaps() {
+  private static List<Mishap> createNetworkFaults() {
     return List.of(
         createPacketDropFault("port-blocked-in", target -> "INPUT -p tcp --dport " + Host.PORT),
         createPacketDropFault("port-blocked-out", target -> "OUTPUT -p tcp --dport " + Host.PORT),
@@ -272,7 +272,7 @@ final class MishapCatalog {
     target.runShell("iptables-legacy -w -F");
   }
 
-  private static List<Mishap> hostMishaps() {
+  private static List<Mishap> createHostFaults() {
     return List.of(
         persistentFault(
             "track-directory-full",
@@ -298,12 +298,12 @@ final class MishapCatalog {
             }));
   }
 
-  private static List<Mishap> operationalMishaps() {
+  private static List<Mishap> createOperatorCommandAndLoadFaults() {
     return List.of(
         selfHealingFault(
             "session-burst",
             target -> {
-              BulkSessionGenerator.Result burst =
+              BulkSessionGenerator.RequestCounts burst =
                   BulkSessionGenerator.generateSessions(
                       target.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
               target.notes().accept("burst of " + burst.created() + " sessions");

@@ -61,7 +61,7 @@ final class MishapCheck {
     if (ciMode) {
       awaitDetectionOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = checkStatusGuarantee(testbed, round);
+    Optional<Balancer> killed = checkFailoverIfStatusIsHealthy(testbed, round);
     traffic.stopNewClients();
 
     if (killed.isPresent()) {
@@ -84,11 +84,12 @@ final class MishapCheck {
   /**
    * Waits until all members report the injected faults, or until the cluster has recovered from
    * transient faults. A timeout does not fail the test. A member then still reports a healthy
-   * cluster, and {@link #checkStatusGuarantee} verifies that report with a failover.
+   * cluster, and {@link #checkFailoverIfStatusIsHealthy} verifies that report with a failover.
    */
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
-    Wait.Condition anyHealthy = () -> testbed.statuses().stream().anyMatch(Status::isHealthy);
+    Wait.Condition anyHealthy =
+        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isHealthy);
     Wait.Condition recovered =
         () ->
             !scenario.hasPersistentFault()
@@ -114,7 +115,7 @@ final class MishapCheck {
    *
    * @return the balancer that was powered off, if any
    */
-  private Optional<Balancer> checkStatusGuarantee(MishapTestbed testbed, Round round)
+  private Optional<Balancer> checkFailoverIfStatusIsHealthy(MishapTestbed testbed, Round round)
       throws IOException, InterruptedException {
     List<CompletableFuture<Status>> responses = testbed.requestStatuses();
     Optional<Status> healthy = firstHealthy(responses);
@@ -126,7 +127,7 @@ final class MishapCheck {
             "%s exited 0, but clients were not served (%s)."
                 .formatted(healthy.get().balancer(), failure.get()));
       } else {
-        killed = testbed.leader(healthy.get());
+        killed = testbed.findLeaderNamedIn(healthy.get());
         checkFailover(testbed, round, killed.orElseThrow());
       }
     }
@@ -172,7 +173,7 @@ final class MishapCheck {
         Wait.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
-                testbed.statuses().stream().anyMatch(Status::isServing)
+                testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderWithVip)
                     && traffic.sendRequestFromEachClient().isEmpty());
     Optional<String> failure = tookOver ? Optional.empty() : traffic.sendRequestFromEachClient();
     Duration interruption = traffic.interruptionTracker().longestInterruption();
@@ -202,7 +203,7 @@ final class MishapCheck {
               + MishapClientTraffic.formatBackendChangeCounts(moved)
               + ".");
     }
-    round.recordStatuses("after the failover", testbed.statuses());
+    round.recordStatuses("after the failover", testbed.fetchAllStatuses());
   }
 
   private void checkRecovery(MishapTestbed testbed, Round round)

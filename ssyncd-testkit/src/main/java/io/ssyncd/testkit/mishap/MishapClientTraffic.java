@@ -103,12 +103,12 @@ final class MishapClientTraffic implements AutoCloseable {
     this.host = host;
     for (FarmKind kind : FarmKind.values()) {
       for (int i = 0; i < REGULAR_CLIENTS_PER_KIND; i++) {
-        regularClients.add(new Client(kind, nextAddress(), true));
+        regularClients.add(new Client(kind, allocateClientAddress(), true));
       }
     }
   }
 
-  private String nextAddress() {
+  private String allocateClientAddress() {
     return MishapFarms.clientAddress(addresses.getAndIncrement());
   }
 
@@ -162,7 +162,7 @@ final class MishapClientTraffic implements AutoCloseable {
               1000 / rate,
               () -> {
                 if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
-                  Client client = new Client(kind, nextAddress(), false);
+                  Client client = new Client(kind, allocateClientAddress(), false);
                   newClients.add(client);
                   requestInBackground(client);
                 }
@@ -221,7 +221,8 @@ final class MishapClientTraffic implements AutoCloseable {
 
   private Optional<String> sendRequestsForQueuedClients(Queue<Client> pending) {
     for (Client client = pending.poll(); client != null; client = pending.poll()) {
-      Optional<String> failure = request(client).isPresent() ? request(client) : Optional.empty();
+      Optional<String> failure =
+          sendRequest(client).isPresent() ? sendRequest(client) : Optional.empty();
       if (failure.isPresent()) {
         pending.clear();
         return failure;
@@ -235,13 +236,13 @@ final class MishapClientTraffic implements AutoCloseable {
    * #interruptions} measures it as a gap between responses.
    */
   private void requestInBackground(Client client) {
-    requests.execute(() -> request(client));
+    requests.execute(() -> sendRequest(client));
   }
 
   /**
    * Sends one request for the client. Returns the error message, or empty if the client was served.
    */
-  private Optional<String> request(Client client) {
+  private Optional<String> sendRequest(Client client) {
     client.lock.lock();
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(READ_TIMEOUT_MILLIS);

@@ -30,7 +30,7 @@ public final class MishapDrill {
    * The sequence of test rounds for one mode of the fault injection test: faults, handovers or the
    * false alarm check.
    */
-  private interface Plan {
+  private interface RoundSequence {
     void run(MishapRoundRunner rounds) throws IOException, InterruptedException;
   }
 
@@ -56,7 +56,7 @@ public final class MishapDrill {
       MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
-    Plan plan =
+    RoundSequence plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
           case QUIET -> planFalseAlarmRound(options);
@@ -69,8 +69,8 @@ public final class MishapDrill {
       return UNAVAILABLE;
     }
     Path home = options.distribution();
-    MishapTestbed.Setup setup =
-        new MishapTestbed.Setup(
+    MishapTestbed.TestbedSettings setup =
+        new MishapTestbed.TestbedSettings(
             home == null ? Distribution.currentBuild() : Distribution.fromDirectory(home),
             options.gate(),
             realPound,
@@ -110,17 +110,23 @@ public final class MishapDrill {
         .or(() -> realPound ? RealPound.unavailableReason() : Optional.empty());
   }
 
-  private static void createCertificates(MishapTestbed.Setup setup) {
+  private static void createCertificates(MishapTestbed.TestbedSettings setup) {
     List<String> command = new ArrayList<>(List.of(setup.distribution().ssyncd().toString()));
     command.addAll(
-        List.of("tls", "init", "--cluster", "ssyncd", "--dir", setup.certificates().toString()));
+        List.of(
+            "tls",
+            "init",
+            "--cluster",
+            "ssyncd",
+            "--dir",
+            setup.certificateDirectory().toString()));
     for (int number = 1; number <= MishapTestbed.BALANCERS; number++) {
       command.addAll(List.of("--member", "lb" + number));
     }
     ExternalCommand.run(command).assertSuccess();
   }
 
-  private static Plan planMishapRounds(Options options) {
+  private static RoundSequence planMishapRounds(Options options) {
     List<Scenario> scenarios = options.scenarios();
     boolean ciMode = options.mode() == Options.Mode.CI;
     MishapCheck check = new MishapCheck(ciMode);
@@ -135,7 +141,7 @@ public final class MishapDrill {
     };
   }
 
-  private static Plan planHandoverRounds(Options options) {
+  private static RoundSequence planHandoverRounds(Options options) {
     List<HandoverMethod> handovers = options.selectedHandoverMethods();
     Random random = new Random(options.seed());
     return rounds -> {
@@ -154,7 +160,7 @@ public final class MishapDrill {
     };
   }
 
-  private static Plan planFalseAlarmRound(Options options) {
+  private static RoundSequence planFalseAlarmRound(Options options) {
     return rounds ->
         rounds.run(
             "quiet",

@@ -20,14 +20,14 @@ final class MishapRoundRunner implements AutoCloseable {
 
   private static final int START_ATTEMPTS = 2;
 
-  private final MishapTestbed.Setup setup;
+  private final MishapTestbed.TestbedSettings setup;
   private final List<String> failures = new ArrayList<>();
   private volatile @Nullable MishapTestbed current;
   private int testbeds;
   private int unhealthyClusters;
   private int count;
 
-  MishapRoundRunner(MishapTestbed.Setup setup) {
+  MishapRoundRunner(MishapTestbed.TestbedSettings setup) {
     this.setup = setup;
   }
 
@@ -46,7 +46,7 @@ final class MishapRoundRunner implements AutoCloseable {
         testbed.discardNewClients();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
-      round.recordStatuses("after the error", testbed.statuses());
+      round.recordStatuses("after the error", testbed.fetchAllStatuses());
       round.failAndRequireRebuild("The round could not be completed: " + e);
     }
     round.print(testbed, "Replay: scripts/mishap-drill " + replay + " --gate " + setup.gate());
@@ -65,7 +65,8 @@ final class MishapRoundRunner implements AutoCloseable {
   private MishapTestbed ensureHealthyTestbed() throws IOException, InterruptedException {
     MishapTestbed testbed = current;
     if (testbed != null && !testbed.awaitHealthy()) {
-      System.out.println("FAILED between rounds:\n" + MishapTestbed.describe(testbed.statuses()));
+      System.out.println(
+          "FAILED between rounds:\n" + MishapTestbed.formatStatuses(testbed.fetchAllStatuses()));
       unhealthyClusters++;
       close();
       testbed = null;

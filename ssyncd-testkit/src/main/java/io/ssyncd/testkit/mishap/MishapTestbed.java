@@ -35,13 +35,13 @@ final class MishapTestbed implements AutoCloseable {
    *
    * @param directory the parent of the certificates and of each testbed's directory
    */
-  record Setup(
+  record TestbedSettings(
       Distribution distribution,
       PromotionGateMode gate,
       boolean realPound,
-      Options.WriteCost writeCost,
+      Options.SessionWriteCpuCost writeCost,
       Path directory) {
-    Path certificates() {
+    Path certificateDirectory() {
       return directory.resolve("tls");
     }
   }
@@ -57,7 +57,7 @@ final class MishapTestbed implements AutoCloseable {
   private final MishapClientTraffic traffic;
   private final NetworkNamespace clientHost;
 
-  private MishapTestbed(Setup setup, Path directory, Deque<AutoCloseable> resources)
+  private MishapTestbed(TestbedSettings setup, Path directory, Deque<AutoCloseable> resources)
       throws IOException, InterruptedException {
     this.directory = directory;
     this.resources = resources;
@@ -87,7 +87,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Builds a testbed. The caller must close the testbed even if {@link #start} fails. */
-  static MishapTestbed create(Setup setup, Path directory)
+  static MishapTestbed create(TestbedSettings setup, Path directory)
       throws IOException, InterruptedException {
     Deque<AutoCloseable> resources = new ArrayDeque<>();
     try {
@@ -128,9 +128,9 @@ final class MishapTestbed implements AutoCloseable {
         Wait.until(
             START_LIMIT,
             () -> {
-              List<Status> statuses = statuses();
+              List<Status> statuses = fetchAllStatuses();
               return statuses.stream().allMatch(Status::isHealthy)
-                  && statuses.stream().anyMatch(Status::isServing)
+                  && statuses.stream().anyMatch(Status::isActiveLeaderWithVip)
                   && traffic.sendRequestFromEachClient().isEmpty();
             });
     traffic.start();
@@ -140,13 +140,13 @@ final class MishapTestbed implements AutoCloseable {
               .formatted(
                   traffic.sendRequestFromEachClient().orElse("served"),
                   directory,
-                  describe(statuses())));
+                  formatStatuses(fetchAllStatuses())));
     }
   }
 
   /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
   boolean awaitHealthy() throws IOException, InterruptedException {
-    return Wait.until(START_LIMIT, () -> statuses().stream().allMatch(Status::isHealthy));
+    return Wait.until(START_LIMIT, () -> fetchAllStatuses().stream().allMatch(Status::isHealthy));
   }
 
   /** Returns the directory with each balancer's configuration files and logs. */
@@ -181,26 +181,26 @@ final class MishapTestbed implements AutoCloseable {
         .toList();
   }
 
-  List<Status> statuses() {
+  List<Status> fetchAllStatuses() {
     return requestStatuses().stream().map(CompletableFuture::join).toList();
   }
 
   /** Returns the balancer that the given status names as the leader, or empty if it names none. */
-  Optional<Balancer> leader(Status status) {
+  Optional<Balancer> findLeaderNamedIn(Status status) {
     return balancers.stream().filter(each -> each.toString().equals(status.leader())).findFirst();
   }
 
   /** Returns the leader, followed by the standbys in descending order of VRRP priority. */
   List<Balancer> leaderThenStandbys() throws IOException {
     Balancer leader =
-        statuses().stream()
-            .flatMap(status -> leader(status).stream())
+        fetchAllStatuses().stream()
+            .flatMap(status -> findLeaderNamedIn(status).stream())
             .findFirst()
             .orElseThrow(() -> new IOException("No member reports a leader."));
     return balancers.stream().sorted(Comparator.comparing(each -> !each.equals(leader))).toList();
   }
 
-  static String describe(List<Status> statuses) {
+  static String formatStatuses(List<Status> statuses) {
     return statuses.stream().map(Status::describe).collect(Collectors.joining("\n"));
   }
 

@@ -27,7 +27,7 @@ record Options(
     int rounds,
     int minutes,
     int rate,
-    WriteCost writeCost,
+    SessionWriteCpuCost writeCost,
     PromotionGateMode gate,
     List<String> only,
     @Nullable Path distribution) {
@@ -44,7 +44,7 @@ record Options(
   }
 
   /** The CPU time that the simulated Pound spends on each session that is written to it. */
-  enum WriteCost {
+  enum SessionWriteCpuCost {
     /**
      * Makes the Pound simulator use as much CPU time per written session as the real Pound 2.8a.15.
      * The real Pound is slow because it copies its entire receive buffer for each session.
@@ -99,7 +99,7 @@ record Options(
         parsePositiveInt(values, "--rounds", defaultRounds),
         parsePositiveInt(values, "--minutes", DEFAULT_MINUTES),
         parsePositiveInt(values, "--rate", DEFAULT_RATE),
-        parseEnum(WriteCost.class, values.getOrDefault("--write-cost", "pound")),
+        parseEnum(SessionWriteCpuCost.class, values.getOrDefault("--write-cost", "pound")),
         parseEnum(PromotionGateMode.class, values.getOrDefault("--gate", "priority")),
         only,
         distribution == null ? null : Path.of(distribution));

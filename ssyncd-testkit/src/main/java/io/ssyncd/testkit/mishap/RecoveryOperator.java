@@ -89,7 +89,7 @@ final class RecoveryOperator {
                   ? ", last warnings " + lastWarnings
                   : ""));
     } else {
-      round.recordStatuses("at the end", testbed.statuses());
+      round.recordStatuses("at the end", testbed.fetchAllStatuses());
       round.failAndRequireRebuild(
           "The cluster did not recover within %s. Warnings: %s. Clients: %s."
               .formatted(
@@ -101,7 +101,7 @@ final class RecoveryOperator {
   }
 
   private boolean applyRemediesAndCheckRecovered() throws IOException, InterruptedException {
-    List<Status> statuses = testbed.statuses();
+    List<Status> statuses = testbed.fetchAllStatuses();
     if (!statuses.stream().allMatch(Status::isHealthy)) {
       healthySince = null;
       lastWarnings.clear();

@@ -36,7 +36,10 @@ final class Round {
   /** Keeps the members' statuses, which are printed only if the round fails. */
   void recordStatuses(String when, List<Status> statuses) {
     evidence.add(
-        "Status " + when + ":\n" + MishapTestbed.describe(statuses).indent(2).stripTrailing());
+        "Status "
+            + when
+            + ":\n"
+            + MishapTestbed.formatStatuses(statuses).indent(2).stripTrailing());
   }
 
   void fail(String text) {
@@ -76,7 +79,7 @@ final class Round {
         Wait.formatSeconds(Wait.elapsedSince(startNanos)),
         String.join("; ", notes));
     if (failed()) {
-      evidence.add("VIP: " + testbed.vipMonitor().describeSince(startNanos));
+      evidence.add("VIP: " + testbed.vipMonitor().describeVipMovesSince(startNanos));
       evidence.add("Logs: " + testbed.directory());
       evidence.add(hint);
       System.out.print(String.join("\n", evidence).indent(4));

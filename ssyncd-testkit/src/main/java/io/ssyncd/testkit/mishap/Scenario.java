@@ -40,10 +40,11 @@ record Scenario(List<Step> steps) {
         deck.addAll(MishapCatalog.ALL);
         Collections.shuffle(deck, random);
       }
-      Step first = new Step(deck.remove(0), randomRole(random));
+      Step first = new Step(deck.remove(0), pickRandomBalancerIndex(random));
       Step second =
           new Step(
-              MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())), randomRole(random));
+              MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())),
+              pickRandomBalancerIndex(random));
       // Never inject the same fault twice in a round. For example, the fault that erases a data
       // directory could hit two of the three members, which Raft does not tolerate.
       boolean pair =
@@ -61,7 +62,7 @@ record Scenario(List<Step> steps) {
     List<Step> steps = new ArrayList<>();
     for (String step : text.split("\\+", -1)) {
       String[] parts = step.split("@", 2);
-      int role = parts.length == 1 ? randomRole(random) : ROLES.indexOf(parts[1]);
+      int role = parts.length == 1 ? pickRandomBalancerIndex(random) : ROLES.indexOf(parts[1]);
       if (role < 0) {
         throw new IllegalArgumentException(
             "The role in " + step + " must be one of " + ROLES + ".");
@@ -75,7 +76,7 @@ record Scenario(List<Step> steps) {
    * Returns the index of the balancer on which to inject a fault: the leader (0) with a probability
    * of 50 %, and otherwise one of the two standbys.
    */
-  private static int randomRole(Random random) {
+  private static int pickRandomBalancerIndex(Random random) {
     return random.nextBoolean() ? 0 : 1 + random.nextInt(2);
   }
 

@@ -29,11 +29,12 @@ final class SimulatedProxy implements Proxy {
 
   private final NetworkNamespace namespace;
   private final Path config;
-  private final Options.WriteCost writeCost;
+  private final Options.SessionWriteCpuCost writeCost;
   private @Nullable Process process;
 
   /** Writes pound.cfg and starts the simulator process. */
-  SimulatedProxy(NetworkNamespace namespace, Path directory, Farm farm, Options.WriteCost writeCost)
+  SimulatedProxy(
+      NetworkNamespace namespace, Path directory, Farm farm, Options.SessionWriteCpuCost writeCost)
       throws IOException {
     this.writeCost = writeCost;
     this.namespace = namespace;
@@ -55,7 +56,8 @@ final class SimulatedProxy implements Proxy {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
     command.addAll(List.of("-XX:-UsePerfData", "-cp", classPath()));
-    command.addAll(List.of(Listener.class.getName(), config.toString(), writeCost.name()));
+    command.addAll(
+        List.of(SimulatorProcessMain.class.getName(), config.toString(), writeCost.name()));
     process =
         new ProcessBuilder(command)
             .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
@@ -67,7 +69,7 @@ final class SimulatedProxy implements Proxy {
 
   private static String classPath() throws IOException {
     List<String> entries = new ArrayList<>();
-    for (Class<?> type : List.of(Listener.class, PoundSimulator.class)) {
+    for (Class<?> type : List.of(SimulatorProcessMain.class, PoundSimulator.class)) {
       try {
         entries.add(
             Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString());
@@ -99,17 +101,17 @@ final class SimulatedProxy implements Proxy {
    * The main class of the simulator process. The process exits when its standard input closes, so
    * it cannot outlive the test.
    */
-  static final class Listener {
-    private Listener() {}
+  static final class SimulatorProcessMain {
+    private SimulatorProcessMain() {}
 
     /**
      * Runs the simulator and its HTTP listener. The arguments are the path of pound.cfg and the
-     * name of an {@link Options.WriteCost} constant.
+     * name of an {@link Options.SessionWriteCpuCost} constant.
      */
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
       Farm farm = PoundCfgReader.read(config);
-      PoundSimulator.Options defaults = PoundSimulator.Options.DEFAULT;
+      PoundSimulator.SimulatorOptions defaults = PoundSimulator.SimulatorOptions.DEFAULT;
       // Give each simulator its own random seed. With equal seeds, two simulators could assign a
       // lost session its old backend and hide the loss.
       long seed = ProcessHandle.current().pid();
@@ -117,12 +119,14 @@ final class SimulatedProxy implements Proxy {
           PoundSimulator.start(
               farm,
               Objects.requireNonNull(config.getParent()),
-              new PoundSimulator.Options(
+              new PoundSimulator.SimulatorOptions(
                   defaults.sweepInterval(),
                   defaults.clock(),
                   seed,
-                  Options.WriteCost.valueOf(args[1]) == Options.WriteCost.POUND));
-      CompletableFuture<Void> unused = pound.crashFuture().thenAccept(Listener::haltAfterCrash);
+                  Options.SessionWriteCpuCost.valueOf(args[1])
+                      == Options.SessionWriteCpuCost.POUND));
+      CompletableFuture<Void> unused =
+          pound.crashFuture().thenAccept(SimulatorProcessMain::haltAfterCrash);
       HttpResponder listener =
           new HttpResponder(
               FarmKind.HTTP.port(),

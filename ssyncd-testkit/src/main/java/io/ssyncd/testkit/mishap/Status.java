@@ -44,7 +44,7 @@ record Status(Balancer balancer, int exit, JsonNode json, @Nullable String error
   }
 
   /** Returns whether this member is the leader, holds the VIP and replicates its sessions. */
-  boolean isServing() {
+  boolean isActiveLeaderWithVip() {
     return json.path("state").asText().equals("INGESTING")
         && json.path("keepalived").path("vip").asText().equals("here");
   }

@@ -10,9 +10,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Records when the kernel of each balancer gains or loses the VIP. Thread-safe. */
 final class VipMonitor implements AutoCloseable {
   /** An event in which a balancer gained or lost the VIP, timed by {@link System#nanoTime}. */
-  private record Change(long nanos, Balancer balancer, boolean gained) {}
+  private record VipChange(long nanos, Balancer balancer, boolean gained) {}
 
-  private final List<Change> changes = new CopyOnWriteArrayList<>();
+  private final List<VipChange> changes = new CopyOnWriteArrayList<>();
   private final List<Process> monitors = new ArrayList<>();
 
   VipMonitor(List<Balancer> balancers) throws IOException {
@@ -35,7 +35,8 @@ final class VipMonitor implements AutoCloseable {
         .filter(line -> line.contains(" " + MishapFarms.VIP + "/"))
         .forEach(
             line ->
-                changes.add(new Change(System.nanoTime(), balancer, !line.startsWith("Deleted"))));
+                changes.add(
+                    new VipChange(System.nanoTime(), balancer, !line.startsWith("Deleted"))));
   }
 
   /**
@@ -44,7 +45,7 @@ final class VipMonitor implements AutoCloseable {
   List<Balancer> newVipHoldersSince(long nanos) {
     return changes.stream()
         .filter(change -> change.gained() && change.nanos() - nanos > 0)
-        .map(Change::balancer)
+        .map(VipChange::balancer)
         .toList();
   }
 
@@ -52,7 +53,7 @@ final class VipMonitor implements AutoCloseable {
    * Returns whether a balancer gained or lost the VIP within the margin before or after the given
    * {@link System#nanoTime}.
    */
-  boolean hasMovedAround(long nanos, Duration margin) {
+  boolean hasVipMovedNearTime(long nanos, Duration margin) {
     return changes.stream()
         .anyMatch(change -> Math.abs(change.nanos() - nanos) <= margin.toNanos());
   }
@@ -61,7 +62,7 @@ final class VipMonitor implements AutoCloseable {
    * Formats the VIP gains and losses after the given time, such as {@code -lb1 at 0.1 s, +lb2 at
    * 0.7 s}.
    */
-  String describeSince(long nanos) {
+  String describeVipMovesSince(long nanos) {
     List<String> parts =
         changes.stream()
             .filter(change -> change.nanos() - nanos > 0)

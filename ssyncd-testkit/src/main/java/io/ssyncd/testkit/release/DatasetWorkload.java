@@ -33,14 +33,14 @@ final class DatasetWorkload implements Workload {
   }
 
   @Override
-  public void change(DaemonMember leader, int round) {
+  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
     boolean first = generations.isEmpty();
     if (first) {
       testbed.createDataset(leader);
     } else {
       testbed.awaitDatasetLive(leader);
     }
-    TreeEdits.apply(testbed.datasetDirectory(leader), round);
+    TreeEdits.applyEditsForRound(testbed.datasetDirectory(leader), round);
     // Wait for the next second before taking a snapshot. The retention policy keeps only one
     // dataset snapshot per second, so it would otherwise delete the previous snapshot.
     testbed

@@ -32,8 +32,8 @@ final class FileSetWorkload implements Workload {
   }
 
   @Override
-  public void change(DaemonMember leader, int round) {
-    TreeEdits.apply(testbed.fileSetDirectory(leader), round);
+  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
+    TreeEdits.applyEditsForRound(testbed.fileSetDirectory(leader), round);
     SortedMap<String, String> tree = TreeListing.of(testbed.fileSetDirectory(leader));
     publish(leader, request("files-write").put("note", "round " + round), tree);
   }

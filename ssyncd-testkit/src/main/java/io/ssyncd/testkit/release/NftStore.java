@@ -47,7 +47,7 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public Set<String> add(DaemonMember member, int round) {
+  public Set<String> addTestRecords(DaemonMember member, int round) {
     return Set.of(
         addMapElement(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
         addMapElement(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
@@ -61,7 +61,7 @@ final class NftStore implements RecordStore {
   }
 
   @Override
-  public Set<String> read(DaemonMember member) {
+  public Set<String> readLocalRecords(DaemonMember member) {
     Set<String> lines = new HashSet<>();
     for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
       ELEMENT

@@ -23,19 +23,20 @@ final class PoundStore implements RecordStore {
   }
 
   @Override
-  public Set<String> add(DaemonMember member, int round) {
+  public Set<String> addTestRecords(DaemonMember member, int round) {
     Set<String> added = new HashSet<>();
     for (int i = 0; i < SESSIONS_PER_ROUND; i++) {
       String key = "round" + round + "-" + i;
       int service = i % 2;
-      String backend = member.pound(ReleaseTestbed.FARM).command("request " + service + " " + key);
+      String backend =
+          member.pound(ReleaseTestbed.FARM).runSimulatorCommand("request " + service + " " + key);
       added.add(formatSession(0, service, Integer.parseInt(backend), key));
     }
     return added;
   }
 
   @Override
-  public Set<String> read(DaemonMember member) {
+  public Set<String> readLocalRecords(DaemonMember member) {
     return member.pound(ReleaseTestbed.FARM).sessions().stream()
         .map(session -> String.join(" ", List.of(session.split(" ", -1)).subList(0, 4)))
         .collect(toSet());

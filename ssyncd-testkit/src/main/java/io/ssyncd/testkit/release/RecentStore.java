@@ -40,7 +40,7 @@ final class RecentStore implements RecordStore {
    * times, because a table holds only 100 entries by default.
    */
   @Override
-  public Set<String> add(DaemonMember member, int round) {
+  public Set<String> addTestRecords(DaemonMember member, int round) {
     return Set.of(
         addHits(member, IPV4_TABLE, "203.0.113." + round, 1),
         addHits(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
@@ -63,7 +63,7 @@ final class RecentStore implements RecordStore {
   }
 
   @Override
-  public Set<String> read(DaemonMember member) {
+  public Set<String> readLocalRecords(DaemonMember member) {
     Set<String> lines = new HashSet<>();
     try {
       for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {

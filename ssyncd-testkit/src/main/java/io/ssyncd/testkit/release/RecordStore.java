@@ -19,12 +19,15 @@ public interface RecordStore {
    * Adds a few records that are unique to this round to the member's Pound or kernel, and returns
    * them as text.
    */
-  Set<String> add(DaemonMember member, int round);
+  Set<String> addTestRecords(DaemonMember member, int round);
 
   /** Returns all records in the member's Pound or kernel, as one string each. */
-  Set<String> read(DaemonMember member);
+  Set<String> readLocalRecords(DaemonMember member);
 
-  /** Converts a JSON item of {@code ssyncdctl show} to the text form that {@link #read} returns. */
+  /**
+   * Converts a JSON item of {@code ssyncdctl show} to the text form that {@link #readLocalRecords}
+   * returns.
+   */
   String formatRecord(JsonNode item);
 
   /**

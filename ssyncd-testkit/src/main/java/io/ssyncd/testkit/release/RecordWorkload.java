@@ -23,8 +23,8 @@ final class RecordWorkload implements Workload {
   }
 
   @Override
-  public void change(DaemonMember leader, int round) {
-    Set<String> added = store.add(leader, round);
+  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
+    Set<String> added = store.addTestRecords(leader, round);
     cluster.awaitThat(
         leader.name() + " commits " + added,
         () -> readReplicatedRecords(leader).containsAll(added));
@@ -38,7 +38,7 @@ final class RecordWorkload implements Workload {
           .as("%s records in the table of %s", store.kind(), member.name())
           .containsAll(acknowledged);
     }
-    assertThat(store.read(leader))
+    assertThat(store.readLocalRecords(leader))
         .as("%s records in the Pound or kernel of the leader %s", store.kind(), leader.name())
         .containsAll(acknowledged);
   }

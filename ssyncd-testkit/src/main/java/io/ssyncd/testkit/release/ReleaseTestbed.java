@@ -143,7 +143,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     network = balancers;
     if (features.contains(Feature.RECENT)) {
       stores.add(new RecentStore(balancers));
-      spec.enableRecent();
+      spec.enableXtRecentReplication();
     }
     if (features.contains(Feature.NFT)) {
       stores.add(new NftStore(balancers.hosts()));

@@ -86,7 +86,7 @@ public final class StoredDataRecorder {
     DaemonMember leader = runWorkloadsWithLeader("lb2");
 
     addRecentEntryForLaterPurge(leader);
-    expected.set("savedRecords", records(leader));
+    expected.set("savedRecords", fetchComparableRecords(leader));
     leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
     // snapshot and discard the earlier log entries.
@@ -95,7 +95,7 @@ public final class StoredDataRecorder {
     runWorkloadsWithLeader("lb3");
     leader = runWorkloadsWithLeader("lb1");
 
-    expected.set("records", records(leader));
+    expected.set("records", fetchComparableRecords(leader));
     expected.set("fileVersions", TestbedRequests.fileVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
     expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
@@ -116,7 +116,7 @@ public final class StoredDataRecorder {
     DaemonMember leader = cluster.member(leaderName);
     testbed.transferLeadershipTo(leader);
     round++;
-    workloads.forEach(workload -> workload.change(leader, round));
+    workloads.forEach(workload -> workload.applyChangeAndAwaitCommit(leader, round));
     cluster.awaitConvergence();
     workloads.forEach(workload -> workload.verify(leader));
     return leader;
@@ -140,7 +140,7 @@ public final class StoredDataRecorder {
    * Returns the member's replicated records, without the fields that depend on the process or on
    * the current time.
    */
-  private ArrayNode records(DaemonMember member) {
+  private ArrayNode fetchComparableRecords(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.recordStores()) {
       for (JsonNode item : TestbedRequests.records(member, store.kind())) {

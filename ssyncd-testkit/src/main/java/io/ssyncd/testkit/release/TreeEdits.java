@@ -23,7 +23,7 @@ final class TreeEdits {
    * Rewrites a text file, adds a binary file, deletes an older one, changes a mode and retargets a
    * symbolic link. The result differs for each round.
    */
-  static void apply(Path root, int round) {
+  static void applyEditsForRound(Path root, int round) {
     try {
       Path keys = Files.createDirectories(root.resolve("keys"));
       Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rwxr-x---"));

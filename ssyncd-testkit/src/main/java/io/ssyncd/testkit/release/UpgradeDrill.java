@@ -140,7 +140,7 @@ public final class UpgradeDrill implements AutoCloseable {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
     DaemonMember leader = cluster.awaitLeader();
-    leadAndVerify(leader);
+    makeLeaderAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
     // Wait for the next second, because Pound's timestamps have a resolution of one second and
     // later sessions must be newer than the saved snapshot.
@@ -155,7 +155,7 @@ public final class UpgradeDrill implements AutoCloseable {
     restartWithRelease(first, next);
     restartWithRelease(followers.get(1), next);
 
-    restoreOldState(savedTable);
+    restoreBackupsFromOldRelease(savedTable);
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
@@ -180,18 +180,18 @@ public final class UpgradeDrill implements AutoCloseable {
     changeRecordsAndDataset(leader);
     install(member, release);
     member.start();
-    leadAndVerify(member);
+    makeLeaderAndVerifyReplication(member);
     cluster.members().stream()
         .filter(other -> !release.equals(installed.get(other)))
         .findFirst()
-        .ifPresent(this::leadAndVerify);
+        .ifPresent(this::makeLeaderAndVerifyReplication);
   }
 
   /**
    * Makes the member the leader, changes every kind of replicated state on it, and verifies that
    * all members have the changes.
    */
-  private void leadAndVerify(DaemonMember leader) {
+  private void makeLeaderAndVerifyReplication(DaemonMember leader) {
     testbed.transferLeadershipTo(leader);
     sessions.watch(cluster);
     clients.start();
@@ -202,13 +202,13 @@ public final class UpgradeDrill implements AutoCloseable {
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
-    fileSet.ifPresent(workload -> workload.change(leader, round));
+    fileSet.ifPresent(workload -> workload.applyChangeAndAwaitCommit(leader, round));
     // Copy the committed session keys before waiting for the members to converge. A session that is
     // committed after the wait may not have reached the followers, and would wrongly count as lost.
     Set<String> acknowledged = sessions.keys();
     cluster.awaitConvergence();
     for (DaemonMember member : cluster.members()) {
-      assertThat(sessions.missingIn(member, ReleaseTestbed.FARM))
+      assertThat(sessions.findKeysMissingOnMember(member, ReleaseTestbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
           .doesNotContainAnyElementsOf(acknowledged);
     }
@@ -222,7 +222,7 @@ public final class UpgradeDrill implements AutoCloseable {
     round++;
     workloads.stream()
         .filter(workload -> !(workload instanceof FileSetWorkload))
-        .forEach(workload -> workload.change(leader, round));
+        .forEach(workload -> workload.applyChangeAndAwaitCommit(leader, round));
   }
 
   /**
@@ -230,7 +230,7 @@ public final class UpgradeDrill implements AutoCloseable {
    * of the file set. Then verifies that all test records still exist. Records used after the
    * snapshot was saved must survive the restore.
    */
-  private void restoreOldState(Path savedTable) {
+  private void restoreBackupsFromOldRelease(Path savedTable) {
     cluster
         .awaitLeader()
         .runCtl("snapshot", "restore", savedTable.toString(), "--yes")

@@ -9,7 +9,7 @@ interface Workload {
    *
    * @param round starts at 1 and increases with each call
    */
-  void change(DaemonMember leader, int round);
+  void applyChangeAndAwaitCommit(DaemonMember leader, int round);
 
   /**
    * Checks that every member holds all acknowledged changes. All members must be running.

@@ -19,7 +19,7 @@ class OptionsTest {
   }
 
   @Test
-  void injectsEveryFaultBeforeRepeatingAndIncludesFaultPairs() {
+  void generatedScenariosCoverEveryFaultAndHaveOneOrTwoFaultsEach() {
     assertThat(MishapCatalog.ALL)
         .extracting(Mishap::name)
         .hasSizeGreaterThan(25)

@@ -83,7 +83,7 @@ class ReleasedLogTest {
 
   @ParameterizedTest
   @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
-  void exportedSnapshotContainsTheSavedRecords(String release) throws IOException {
+  void readsExpectedRecordsFromSnapshotFileOfEarlierRelease(String release) throws IOException {
     ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))
         .map(RecordLines::of)

@@ -53,7 +53,7 @@ class BadInputTest {
             .members("lb1")
             .addFarm("f1", Farms.THREE_SERVICES)
             .addFarm("odd", Farms.ONE_SERVICE)
-            .enableRecent()
+            .enableXtRecentReplication()
             .addConfigLine("http.farms.odd.config = \"" + oddConfig + "\"")
             .addConfigLine("recent.proc-dir = \"" + tables + "\"")
             .build();
@@ -79,7 +79,7 @@ class BadInputTest {
     assertThat(leader.isAlive()).isTrue();
     String client = "after-" + System.nanoTime();
     int before = leader.pound("f1").sessionCount();
-    leader.pound("f1").command("request 0/0 " + client);
+    leader.pound("f1").runSimulatorCommand("request 0/0 " + client);
     cluster.awaitThat(
         "f1 goes on",
         () ->
@@ -205,7 +205,7 @@ class BadInputTest {
   }
 
   private static long linesAbout(String text) {
-    return leader.output().lines().filter(line -> line.contains(text)).count();
+    return leader.readDaemonLog().lines().filter(line -> line.contains(text)).count();
   }
 
   private static String warnings(DaemonMember member) {

@@ -90,7 +90,7 @@ class CheckCommandTest {
   }
 
   @Test
-  void reportsMissingMapsAndForwardingUntilTheyAreFixed() throws Exception {
+  void checkWarnsAboutMissingNftMapsAndDisabledIpForwarding() throws Exception {
     Files.writeString(hosts, HOSTS);
     assertThat(check().err())
         .contains("warning: nft.maps names \"inet shop clients4\", which this host lacks")
@@ -143,7 +143,7 @@ class CheckCommandTest {
               .pollInterval(Duration.ofMillis(500))
               .until(this::status, text -> text.contains("! bound-to-loopback"));
 
-      assertThat(daemon.output()).contains(loopback, unresolved, "lb1 listens on 127.0.1.1:7777");
+      assertThat(daemon.readLog()).contains(loopback, unresolved, "lb1 listens on 127.0.1.1:7777");
       assertThat(status)
           .contains("this member uses a loopback address, from which it cannot reach 10.0.0.2")
           .doesNotContain("ssyncd runs on that host", "address-loopback", "address-unresolved");

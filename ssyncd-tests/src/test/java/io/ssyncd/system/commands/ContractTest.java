@@ -161,7 +161,7 @@ class ContractTest {
   }
 
   @Test
-  void writeOnIngestingLeaderRequiresForce() throws IOException {
+  void writeCommandRequiresForceFlagOnActiveLeader() throws IOException {
     ExternalCommand.Result refused = leader.runCtl("-o", "json", "write", "http");
 
     assertThat(refused.exit()).isEqualTo(75);
@@ -175,7 +175,7 @@ class ContractTest {
   }
 
   @Test
-  void countAndShowPrintLegacyOutput() {
+  void countAndShowCommandsUseLegacyOutputFormat() {
     assertThat(leader.runCtl("count", "http").assertSuccess().out())
         .isEqualTo("farm:  f1\n20\n20\n20\n\n");
     assertThat(leader.runCtl("show", "http").assertSuccess().out())

@@ -60,7 +60,7 @@ class HookTest {
       assertThat(leader.runCtl("status").out().replaceAll("\\s+", " "))
           .contains("hooks.ingesting")
           .contains("code 3");
-      assertThat(leader.output()).contains("no announcement");
+      assertThat(leader.readDaemonLog()).contains("no announcement");
       for (DaemonMember follower : cluster.followers()) {
         assertThat(hookEvents(follower)).startsWith("follower").doesNotContain("ingesting");
       }

@@ -49,7 +49,7 @@ class MemberDiffTest {
         ClusterSpec.inDirectory(dir)
             .addFarm("f1", Farms.LONG_TTL)
             .addConfigLine("cluster.digest-interval = 1 s")
-            .environment("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember good = cluster.followers().get(0);

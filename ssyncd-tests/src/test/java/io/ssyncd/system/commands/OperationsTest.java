@@ -42,13 +42,13 @@ class OperationsTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
-      spec.configuredMembersOf(name, "lb1", "lb2", "lb3");
+      spec.setMemberListInConfigOf(name, "lb1", "lb2", "lb3");
     }
     Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
-    try (DaemonCluster cluster = spec.configuredMembersOf("lb4", "lb4", "lb2").build()) {
+    try (DaemonCluster cluster = spec.setMemberListInConfigOf("lb4", "lb4", "lb2").build()) {
       DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
       leader.pound("shop").generateTraffic("client-", SESSIONS - 1);
-      leader.pound("shop").command("request 0/0 " + FORGOTTEN);
+      leader.pound("shop").runSimulatorCommand("request 0/0 " + FORGOTTEN);
       cluster.awaitSessions("shop", SESSIONS);
 
       int held = SESSIONS;

@@ -51,7 +51,7 @@ class OperatorTest {
   }
 
   @Test
-  void switchTransfersLeadershipAndKeepsAllDaemonsRunning() {
+  void switchCommandTransfersLeadershipWithoutStoppingAnyDaemon() {
     DaemonMember old = cluster.awaitLeader();
     DaemonMember next = cluster.followers().get(0);
 
@@ -97,7 +97,7 @@ class OperatorTest {
   }
 
   @Test
-  void stopAndStartOfAFarmAreReplicatedAndKeepItsSessions() {
+  void stopCommandPausesFarmReplicationClusterWideAndKeepsSessions() {
     DaemonMember leader = cluster.awaitLeader();
     leader.pound("f2").generateTraffic("kept-", 50);
     int held = leader.pound("f2").sessions().size();

@@ -45,7 +45,7 @@ class PurgeTest {
   void purgeRemovesTheKeyFromEveryFileOfEveryMember() throws IOException {
     cluster =
         ClusterSpec.inDirectory(dir)
-            .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     DaemonMember leader = cluster.startPounds().start().awaitLeader();
@@ -108,7 +108,7 @@ class PurgeTest {
         "carol is replicated", () -> leader.runCtl("show", "http").out().contains("carol-0"));
     cluster.awaitSessions("f1", 1);
     for (DaemonMember member : cluster.members()) {
-      assertThat(member.output()).as("the log of " + member.name()).doesNotContain(KEY);
+      assertThat(member.readDaemonLog()).as("the log of " + member.name()).doesNotContain(KEY);
     }
   }
 

@@ -36,7 +36,7 @@ class ReloadTest {
     try (DaemonCluster cluster = spec.build()) {
       for (DaemonMember each : cluster.members()) {
         // Farm f2 stays commented out until the reload below.
-        each.reconfigure(FARM_2, "#" + FARM_2);
+        each.replaceInConfigFile(FARM_2, "#" + FARM_2);
       }
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", 50);
@@ -47,8 +47,8 @@ class ReloadTest {
 
       Path hook = hook();
       for (DaemonMember each : cluster.members()) {
-        each.reconfigure("#" + FARM_2, FARM_2);
-        each.reconfigure(
+        each.replaceInConfigFile("#" + FARM_2, FARM_2);
+        each.replaceInConfigFile(
             "recent { enabled = false }",
             "recent { enabled = false }\nhooks { any = \""
                 + hook
@@ -67,7 +67,7 @@ class ReloadTest {
       cluster.awaitThat("the hook is run", () -> Files.exists(dir.resolve(next.name() + ".heard")));
       cluster.awaitSessions("f1", 50);
 
-      next.reconfigure("promotion.deadline = 7 s", "promotion.deadline = soon");
+      next.replaceInConfigFile("promotion.deadline = 7 s", "promotion.deadline = soon");
       ExternalCommand.Result refused = next.runCtl("reload");
       assertThat(refused.exit()).isEqualTo(78);
       assertThat(refused.err()).contains("ssyncd.conf:", "promotion.deadline");

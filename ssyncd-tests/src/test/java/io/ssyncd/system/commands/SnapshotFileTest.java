@@ -95,7 +95,7 @@ class SnapshotFileTest {
   }
 
   @Test
-  void restoreReturnsClearedSessionsToAllMembersAndTheLeadersPound() {
+  void snapshotRestoreRecoversDeletedSessionsOnAllMembersAndInLeadersPound() {
     DaemonMember leader = cluster.awaitLeader();
     DaemonMember follower = cluster.followers().get(1);
     Path file = save(leader, "third.saved");

@@ -54,7 +54,7 @@ class ToolTest {
             .disableStandbySync()
             .addFarm("f1", Farms.THREE_SERVICES)
             .addFarm(basicAuthFarm())
-            .enableRecent();
+            .enableXtRecentReplication();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve("tables-" + name));
       Files.writeString(tables.resolve("T1"), ROW.formatted(1) + ROW.formatted(2));
@@ -64,7 +64,7 @@ class ToolTest {
     leader = cluster.start().awaitLeader();
     follower = cluster.followers().get(0);
     leader.pound("f1").generateTraffic("client-", 30);
-    leader.pound("basic").command("request 0/0 " + SECRET);
+    leader.pound("basic").runSimulatorCommand("request 0/0 " + SECRET);
     cluster.awaitSessions("f1", 30);
     cluster.awaitSessions("basic", 1);
     cluster.awaitThat(
@@ -202,8 +202,8 @@ class ToolTest {
 
   @Test
   @Order(5)
-  void historyListsChangesAndTheSearchedLogRange() throws IOException {
-    leader.pound("f1").command("request 0/0 moving");
+  void historyCommandShowsSessionChangesAndSearchedRaftIndexRange() throws IOException {
+    leader.pound("f1").runSimulatorCommand("request 0/0 moving");
     cluster.awaitThat("it is held", () -> follower.runCtl("find", "moving").exit() == 0);
 
     JsonNode history = json(follower.runCtl("-o", "json", "history", "moving"));
@@ -251,8 +251,8 @@ class ToolTest {
           "two watches saw what they wait for",
           () -> {
             long now = System.nanoTime();
-            leader.pound("f1").command("request 0/0 watched-" + now);
-            leader.pound("basic").command("request 0/0 user:hidden-" + now);
+            leader.pound("f1").runSimulatorCommand("request 0/0 watched-" + now);
+            leader.pound("basic").runSimulatorCommand("request 0/0 user:hidden-" + now);
             return puts.hasEnded() && secrets.hasEnded();
           });
       List<String> lines = puts.lines();

@@ -99,7 +99,7 @@ class WriteTest {
   }
 
   private static String add(DaemonMember member, int service, String key, int backend) {
-    member.pound("f1").command("add 0/" + service + " " + key + " " + backend);
+    member.pound("f1").runSimulatorCommand("add 0/" + service + " " + key + " " + backend);
     return key;
   }
 
@@ -145,7 +145,7 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void writeLastKnownFailsAfterRestartWithoutQuorumOrSnapshot() throws Exception {
+  void restoringLastKnownSessionsFailsIfRestartedMemberHasNoQuorumOrSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()

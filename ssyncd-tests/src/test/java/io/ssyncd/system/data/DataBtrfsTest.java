@@ -40,7 +40,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   @Test
-  void mountBelowTheLiveDatasetMakesStandbysNotReady() {
+  void standbysAreNotReadyIfLeadersDatasetContainsAMountPoint() {
     DaemonMember live = data.awaitServing();
     data.disk(live).runShell("mount --mkdir -t tmpfs none www/mounted").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
@@ -53,7 +53,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   @Test
-  void foreignMountAtDatasetPathOnStandbyIsReportedBeforeFailover() {
+  void reportsUnrelatedFileSystemMountedAtStandbysDatasetPath() {
     DaemonMember standby = data.otherBalancer(data.awaitServing());
     data.disk(standby)
         .runShell("mount --mkdir -t tmpfs none www; echo own > www/file")
@@ -108,7 +108,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
    * test.
    */
   @Test
-  void statusShowsNoReplicaAndNoAgeForMemberWhoseDiskIsMissing() {
+  void statusReportsMissingReplicaWhenMembersDiskIsUnavailable() {
     DaemonMember live = data.awaitServing();
     DaemonMember odd = data.otherBalancer(live);
     String mount = data.disk(odd).host.mountPoint().toString();

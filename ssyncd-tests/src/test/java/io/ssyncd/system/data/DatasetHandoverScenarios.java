@@ -52,14 +52,14 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void switchCommandLosesNoWrites() throws IOException {
+  void manualLeadershipTransferLosesNoDatasetWrites() throws IOException {
     long before = totalPulledBytes();
     assertHandoverLosesNoWrites(old -> data.transferLeadershipTo(data.otherBalancer(old)));
     assertThat(totalPulledBytes() - before).isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
   }
 
   @Test
-  void drainCommandLosesNoWrites() throws IOException {
+  void drainingTheLeaderLosesNoDatasetWrites() throws IOException {
     assertHandoverLosesNoWrites(
         old -> {
           data.retryUntilSuccess(old, ControlCall.request("drain"));
@@ -91,7 +91,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void writeToOpenFileAfterHandoverIsKeptAsPreservedCopy() throws IOException {
+  void formerLeaderSavesWriteMadeAfterHandoverInASeparateCopy() throws IOException {
     data.write("open", SMALL_FILE_BYTES);
     DaemonMember old = data.awaitServing();
     DatasetTestDisk disk = data.disk(old);
@@ -161,7 +161,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
 
   @Tag("soak")
   @Test
-  void outdatedNewLeaderPullsFromAnotherReplica() throws IOException {
+  void newLeaderWithStaleDatasetFetchesLatestSnapshotFromAnotherMember() throws IOException {
     DaemonMember behind = putStandbyInMaintenance();
     Files.createFile(data.flagFile(behind, "broken"));
     data.write(nextFileName(), LARGE_FILE_BYTES);

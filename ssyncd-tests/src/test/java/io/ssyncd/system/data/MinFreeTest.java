@@ -23,13 +23,14 @@ class MinFreeTest {
 
   /** Without a new snapshot, the old snapshot would hold the space of deleted files forever. */
   @Test
-  void manualSnapshotWorksOnLowDiskSpaceAndOldSnapshotIsPrunedOnAllMembers() throws IOException {
+  void manualSnapshotOnNearlyFullDiskLetsAllMembersPruneOldSnapshot() throws IOException {
     DataHost.unavailableReason().ifPresent(Assumptions::abort);
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2")) {
       data.cluster
           .members()
           .forEach(
-              each -> each.reconfigure("min-free = 0 %", "min-free = 40 %, keep.seconds = 10"));
+              each ->
+                  each.replaceInConfigFile("min-free = 0 %", "min-free = 40 %, keep.seconds = 10"));
       data.startWithDataset();
       data.awaitAllWritesReplicated();
       data.balancers().forEach(each -> data.disk(each).runShell(LEAVE_A_THIRD).assertSuccess());

@@ -31,7 +31,7 @@ class WithoutDataTest {
         ClusterSpec.inDirectory(dir)
             .members("lb1")
             .enableTls()
-            .environment("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.start().awaitLeader();
       assertThat(member.sendRequest(ControlCall.request("reload")).exit()).isZero();

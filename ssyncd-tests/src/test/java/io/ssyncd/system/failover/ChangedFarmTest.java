@@ -230,18 +230,18 @@ class ChangedFarmTest {
         for (int l = 0; l < farm.listeners().size(); l++) {
           List<Farm.Service> services = farm.listeners().get(l).services();
           for (int s = 0; s < services.size(); s++) {
-            pound.request(l, s, key(services.get(s), i));
+            pound.sendClientRequest(l, s, key(services.get(s), i));
           }
         }
         for (int g = 0; g < farm.globals().size(); g++) {
-          pound.request(-1, g, key(farm.globals().get(g), i));
+          pound.sendClientRequest(-1, g, key(farm.globals().get(g), i));
         }
       }
       return backendsByClient(pound);
     }
 
     private byte[] key(Farm.Service service, int client) {
-      return PoundProcess.key(
+      return PoundProcess.encodeSessionKey(
           PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
 
@@ -277,7 +277,8 @@ class ChangedFarmTest {
       originalBackends.forEach(
           (client, backend) -> {
             FarmChange change = changes(member.host()).get(client.port() - FIRST_PORT);
-            if (change.keepsBackend(client.path(), backend) && !backend.equals(now.get(client))) {
+            if (change.backendExistsAfterChange(client.path(), backend)
+                && !backend.equals(now.get(client))) {
               moved.add(change.name() + ": " + client + " had " + backend + ", " + now.get(client));
             }
           });

@@ -156,7 +156,7 @@ class ClockJumpTest {
       cluster.awaitThat(
           "the sessions in the Pound of " + member.name() + " survive its sweep",
           () -> {
-            member.pound("f1").command("expire");
+            member.pound("f1").runSimulatorCommand("expire");
             return member.pound("f1").sessions().size() >= INITIAL_SESSIONS + SESSIONS_PER_STEP;
           });
     }

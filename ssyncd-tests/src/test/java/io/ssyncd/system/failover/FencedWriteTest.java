@@ -88,7 +88,7 @@ class FencedWriteTest {
     cluster.awaitThat("its write has ended", () -> state(oldLeader).equals("FOLLOWER"));
 
     assertThat(countKernelEntries(oldLeader, "Z")).isZero();
-    assertThat(oldLeader.output()).containsPattern("recent \\*: .* lost leadership");
+    assertThat(oldLeader.readDaemonLog()).containsPattern("recent \\*: .* lost leadership");
     assertThat(sinkStatus(oldLeader).path("lastError").asText())
         .matches(
             "the write was interrupted (at table [MZ], after [12] of 3 tables|after 0 of 80 entries"
@@ -109,7 +109,10 @@ class FencedWriteTest {
       balancer.createRecentTable("Z", false);
     }
     ClusterSpec spec =
-        ClusterSpec.inDirectory(dir).disableStandbySync().onHosts(network.hosts()).enableRecent();
+        ClusterSpec.inDirectory(dir)
+            .disableStandbySync()
+            .onHosts(network.hosts())
+            .enableXtRecentReplication();
     for (String name : List.of("lb1", "lb2", "lb3")) {
       Path tables = Files.createDirectories(dir.resolve(name).resolve("tables"));
       for (String table : List.of("A", "Z")) {
@@ -142,7 +145,7 @@ class FencedWriteTest {
     leader.pound("f1").generateTraffic(CLIENT, SESSIONS);
     cluster.awaitSessions("f1", SESSIONS);
     DaemonMember oldLeader = cluster.followers().get(0);
-    oldLeader.pound("f1").command("stall-after " + WRITTEN);
+    oldLeader.pound("f1").runSimulatorCommand("stall-after " + WRITTEN);
 
     oldLeader.runCtl("switch", "master").assertSuccess();
     cluster.awaitThat(
@@ -159,7 +162,7 @@ class FencedWriteTest {
     cluster.awaitThat("its write has ended", () -> state(oldLeader).equals("FOLLOWER"));
     assertThat(sinkStatus(oldLeader).path("lastError").asText())
         .contains(" of " + SESSIONS + " sessions were");
-    oldLeader.pound("f1").command("resume");
+    oldLeader.pound("f1").runSimulatorCommand("resume");
 
     // Pound also applies the sessions that were still in its socket buffer when the daemon was
     // suspended.

@@ -31,7 +31,7 @@ class KillRoundsTest extends LoadedClusterFixture {
   private final PauseDurations followerLossPauses = new PauseDurations();
 
   @Test
-  void acknowledgedSessionsSurviveKillingLeaderAndFollowersOnce() {
+  void acknowledgedSessionsSurviveOneRoundOfLeaderAndFollowerKills() {
     runRounds(1);
   }
 

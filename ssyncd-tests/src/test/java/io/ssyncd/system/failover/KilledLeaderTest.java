@@ -32,7 +32,7 @@ class KilledLeaderTest {
         ClusterSpec.inDirectory(dir)
             .defaultElectionTimeout()
             .addFarm("f1", Farms.THREE_SERVICES)
-            .environment("SSYNCD_JAVA_OPTS", "")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {
       cluster.startPounds().start();
       DaemonMember leader = cluster.awaitLeader();

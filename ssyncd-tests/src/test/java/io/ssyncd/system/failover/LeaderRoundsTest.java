@@ -43,7 +43,7 @@ class LeaderRoundsTest {
                 leader.status().orElseThrow().path("sessions").path("http").path("f1").asInt()
                     == leader.pound("f1").sessions().size());
         replicatedSessions.addAll(keys(leader));
-        leader.pound("f1").command("rate 2000 30 live-" + round + "-");
+        leader.pound("f1").runSimulatorCommand("rate 2000 30 live-" + round + "-");
 
         leader.kill();
         leader.pound("f1").kill();

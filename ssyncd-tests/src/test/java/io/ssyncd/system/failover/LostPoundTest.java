@@ -92,14 +92,14 @@ class LostPoundTest {
 
   /** Regression test for a defect in which only 2 of 31 sessions were replicated. */
   @Test
-  void firstSessionOfAServiceDoesNotDeleteSessionsOfOtherServices() {
+  void keepsExistingSessionsWhenAnotherServiceGetsItsFirstSession() {
     for (int i = 0; i < 30; i++) {
-      leader.pound("f2").command("request 0/0 of-service-0-" + i);
+      leader.pound("f2").runSimulatorCommand("request 0/0 of-service-0-" + i);
     }
     cluster.awaitSessions("f2", 30);
 
-    leader.pound("f2").command("request 0/1 first-of-service-1");
-    leader.pound("f2").command("request 1/0 first-of-listener-1");
+    leader.pound("f2").runSimulatorCommand("request 0/1 first-of-service-1");
+    leader.pound("f2").runSimulatorCommand("request 1/0 first-of-listener-1");
 
     cluster.awaitSessions("f2", 32);
     assertThat(leader.pound("f2").sessions()).hasSize(32);

@@ -69,7 +69,8 @@ class PoundWithoutEventsTest {
         .doesNotContain("Run kill -9");
     affectedMember.runCtl("switch", "master", "--force").assertSuccess();
     cluster.awaitThat(
-        "leadership is handed on", () -> affectedMember.output().contains("Handing leadership"));
+        "leadership is handed on",
+        () -> affectedMember.readDaemonLog().contains("Handing leadership"));
     DaemonMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(affectedMember);
     successor.pound("f1").generateTraffic("after-", 10);

@@ -57,7 +57,7 @@ class ShiftedClockTest {
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
             .enableMovableClocks()
-            .enableRecent()
+            .enableXtRecentReplication()
             .build();
     leader = cluster.member("lb1");
     cluster.shiftClock(leader, AHEAD);
@@ -139,6 +139,6 @@ class ShiftedClockTest {
           () -> lastSeenMs(member) < after + AHEAD.toMillis() / 2);
       assertThat(lastSeenMs(member)).isBetween(before - slack, after + slack);
     }
-    assertThat(successor.output()).contains("Correcting the timestamps");
+    assertThat(successor.readDaemonLog()).contains("Correcting the timestamps");
   }
 }

@@ -129,7 +129,7 @@ class FileSetPropagationTest {
    * the new files at those paths.
    */
   @Test
-  void checkCommandSeesNewFilesAtTheirLivePath() throws Exception {
+  void validationCommandSeesUnpublishedFilesAtTheirFinalPaths() throws Exception {
     DaemonMember author = members.get(0);
     Files.writeString(sets.fileSetDirectory(author).resolve("new"), "the right one");
     sets.edit(author, "names", sets.path().resolve("new").toString());
@@ -210,7 +210,7 @@ class FileSetPropagationTest {
   }
 
   @Test
-  void rejectsEscapingSymlinksAndOwnersUnknownToOtherMembers() throws Exception {
+  void publishFailsIfSymlinkLeavesFileSetOrFileOwnerIsUnknownToOtherMembers() throws Exception {
     DaemonMember author = members.get(2);
     SortedMap<String, String> before = sets.readTree(members.get(0));
     Path out = sets.fileSetDirectory(author).resolve("out");

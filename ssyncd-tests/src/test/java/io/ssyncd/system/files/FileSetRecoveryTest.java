@@ -110,7 +110,7 @@ class FileSetRecoveryTest {
   }
 
   @Test
-  void publishingFromAValidDirectoryRevertsARejectedEdit() throws Exception {
+  void publishingGoodFilesFromAnotherDirectoryOverwritesRejectedLocalEdit() throws Exception {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "right");
     sets.awaitEverywhere("main", "right");

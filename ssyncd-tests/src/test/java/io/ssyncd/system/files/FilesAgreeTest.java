@@ -228,7 +228,7 @@ class FilesAgreeTest {
   }
 
   @Test
-  void editsOfDifferentFilesOnTwoMembersBothGoLive() throws Exception {
+  void mergesConcurrentEditsOfDifferentFilesOnTwoMembers() throws Exception {
     List<DaemonMember> authors = members.subList(0, 2);
     for (DaemonMember author : authors) {
       sets.scriptControl(author).setFlag("hold-checks");
@@ -256,7 +256,7 @@ class FilesAgreeTest {
    * first edit.
    */
   @Test
-  void successiveEditsAppliedOnSeveralMembersCauseNoConflict() throws Exception {
+  void deployingSameEditToAllMembersDoesNotConflictWithFollowUpEdit() throws Exception {
     DaemonMember author = members.get(0);
     DaemonMember ahead = members.get(1);
     sets.scriptControl(ahead).setFlag("hold-checks");

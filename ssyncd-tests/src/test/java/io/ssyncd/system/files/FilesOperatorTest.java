@@ -128,7 +128,7 @@ class FilesOperatorTest {
     sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "first");
     for (DaemonMember each : sets.cluster.members()) {
-      each.reconfigure("collect = by-hand", "collect = auto");
+      each.replaceInConfigFile("collect = by-hand", "collect = auto");
       assertThat(each.runCtl("reload").assertSuccess().out()).doesNotContain("restart");
     }
     sets.edit(other, "main", "by itself");

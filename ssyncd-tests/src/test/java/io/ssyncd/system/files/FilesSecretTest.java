@@ -40,7 +40,7 @@ class FilesSecretTest {
     try (FileSetTestCluster sets =
         FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
       DaemonMember witness = sets.cluster.member("w1");
-      witness.reconfigure("only = [a]", "only = [b]");
+      witness.replaceInConfigFile("only = [a]", "only = [b]");
       JsonNode result =
           FileSetTestCluster.parseJsonOutput(
               witness.runCtl("-o", "json", "reload").assertSuccess());
@@ -97,7 +97,7 @@ class FilesSecretTest {
         assertThat(holder.runCtl("files", "diff", FileSetTestCluster.SET, first).out())
             .contains("shop.key: changed", "private", "+second")
             .doesNotContain(SECRET);
-        assertThat(holder.output()).doesNotContain(SECRET);
+        assertThat(holder.readDaemonLog()).doesNotContain(SECRET);
       }
       assertThat(found).as("its contents are kept").isPositive();
     }

@@ -139,7 +139,7 @@ final class CodingRules {
             "BlobFileIndex",
             "BtrfsPreservedCopies",
             "BtrfsDriver",
-            "RetiredSubvolume",
+            "SubvolumeQuarantine",
             "SnapshotSaveCommand",
             "StagedTree",
             "SyncedSnapshot",

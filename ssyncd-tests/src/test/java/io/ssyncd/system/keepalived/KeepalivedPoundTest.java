@@ -92,7 +92,7 @@ class KeepalivedPoundTest {
    * ssyncd runs.
    */
   @Test
-  void keepalivedWithoutDaemonMovesVipOncePerDeadOrHungPound() throws Exception {
+  void keepalivedMovesVipWhenPoundDiesOrHangsEvenWithoutSsyncd() throws Exception {
     try (KeepalivedOnlyCluster two =
         new KeepalivedOnlyCluster(dir, "leadership-follows-vip.conf", 2)) {
       KeepalivedOnlyCluster.Host first = two.host(0);

@@ -211,7 +211,7 @@ class KeepalivedTest {
   /** Returns the number of leadership requests in the member's log. */
   private static long leadershipRequestCount(DaemonMember member) {
     return member
-        .output()
+        .readDaemonLog()
         .lines()
         .filter(line -> line.contains("Requesting leadership because"))
         .count();

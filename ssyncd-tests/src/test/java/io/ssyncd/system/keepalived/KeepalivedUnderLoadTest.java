@@ -39,7 +39,7 @@ class KeepalivedUnderLoadTest {
   }
 
   @Test
-  void vipMovesExactlyOncePerRoundUnderCpuLoad() throws Exception {
+  void vipMovesExactlyOncePerHandoverUnderCpuLoad() throws Exception {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
     try (KeepalivedOnlyCluster balancers =

@@ -74,7 +74,7 @@ class PromotionScriptTest {
       second.await("two voters", () -> second.voterCount() == 2);
       assertThat(second.runCtl("show", "mode").assertSuccess().out()).isEqualTo("backup\n");
       second.await("the warning of two", () -> warningCodes(second).contains("two-nodes"));
-      firstPound.command("traffic " + SESSIONS + " client-");
+      firstPound.runCommand("traffic " + SESSIONS + " client-");
       Files.writeString(
           network.namespaces().get(0).recentTablesDirectory().resolve("T4"), "+" + ENTRY + "\n");
       second.await("all sessions", () -> second.sessionCount("f1") == SESSIONS);
@@ -103,7 +103,7 @@ class PromotionScriptTest {
       JsonNode after = second.status().orElseThrow();
       assertThat(after.path("cluster").asText()).isNotEqualTo(before.path("cluster").asText());
       assertThat(after.path("epoch").asLong()).isGreaterThan(before.path("epoch").asLong());
-      secondPound.command("traffic 10 later-");
+      secondPound.runCommand("traffic 10 later-");
       second.await("it collects", () -> second.sessionCount("f1") == SESSIONS + 10);
 
       // The legacy commands for a single xt_recent table must still print the legacy output.

@@ -60,7 +60,7 @@ public final class VipCluster implements AutoCloseable {
         ClusterSpec.inDirectory(directory)
             .onHosts(network.hosts())
             .defaultElectionTimeout()
-            .enableRecent()
+            .enableXtRecentReplication()
             .addFarm(FARM, Farms.LONG_TTL);
     for (String line : lines) {
       spec.addConfigLine(line);

@@ -98,7 +98,7 @@ class VipMovementTest {
                 cluster.members().stream()
                     .allMatch(
                         each ->
-                            each.isActive()
+                            each.isAliveAndNotSuspended()
                                 && !each.hasWarning("vip-refused")
                                 && !each.hasWarning("vip-elsewhere")));
     return balancers.awaitServingLeader();
@@ -144,7 +144,7 @@ class VipMovementTest {
 
   @Test
   @Tag("long")
-  void switchAndShutdownMoveTheVipDirectlyToTheNewLeader() throws Exception {
+  void vipMovesDirectlyToNewLeaderOnLeadershipTransferOrShutdown() throws Exception {
     start("priority", true);
     assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
     assertVipMovesDirectly("SIGTERM", DaemonMember::stop);
@@ -194,7 +194,7 @@ class VipMovementTest {
 
   @Test
   @Tag("share-7")
-  void theVipStaysIfAllDaemonsHang() throws Exception {
+  void leaderKeepsVipIfAllDaemonsHang() throws Exception {
     start("strict", true);
     DaemonMember leader = awaitStableVipHolder();
     cluster.members().forEach(DaemonMember::suspend);

@@ -45,10 +45,10 @@ class NewKindTest {
 
   private DaemonCluster cluster() throws Exception {
     ClusterSpec spec = ClusterSpec.inDirectory(dir).members("lb1", "lb2", "w1").markAsWitness("w1");
-    spec.environment("SSYNCD_JAVA_OPTS", SMALL_FILES);
+    spec.setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES);
     for (String balancer : List.of("lb1", "lb2")) {
       Path files = Files.createDirectories(dir.resolve("lines-" + balancer));
-      spec.memberEnvironment(balancer, "SSYNCD_JAVA_OPTS", pluginJavaOptions());
+      spec.setMemberEnvironmentVariable(balancer, "SSYNCD_JAVA_OPTS", pluginJavaOptions());
       spec.addMemberConfigLine(
           balancer,
           "custom { enabled = true, materialise = on-promotion, directory = \"" + files + "\" }");

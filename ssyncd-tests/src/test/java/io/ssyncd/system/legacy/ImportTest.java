@@ -64,7 +64,7 @@ class ImportTest {
         long seen = COUNTER - 250L * i;
         legacyMaster.putRecentEntry("T" + i % 2, "10.1.0." + i, 64, 2, seen - 500, seen);
       }
-      legacyMaster.sendFirstBytesSingly(4_000).disconnectAfterBytes(250_000);
+      legacyMaster.sendStartOfDumpByteByByte(4_000).disconnectAfterBytes(250_000);
 
       ExternalCommand.Result first =
           leader.runCtl("import", legacyMaster.hostAndPort(), "-o", "json");
@@ -90,7 +90,7 @@ class ImportTest {
   }
 
   @Test
-  void continuousImportKeepsSessionsWhenLegacyMasterClearsOrDies() throws Exception {
+  void continuousImportKeepsSessionsWhenLegacyMasterFlushesFarmOrDies() throws Exception {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 50; i++) {
@@ -104,13 +104,15 @@ class ImportTest {
         legacyMaster.deleteSession("f2", 0, 0, "client-0");
         cluster.awaitCount("http", "f2", 50);
         // Simulate a restart of the legacy master's Pound, which then holds only one new session.
-        legacyMaster.clear("f2").putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
+        legacyMaster
+            .clearFarmSessions("f2")
+            .putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 51);
-        int hellos = legacyMaster.helloCount();
+        int hellos = legacyMaster.receivedHelloFrameCount();
         legacyMaster.goOffline();
         cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
         legacyMaster.goOnline();
-        cluster.awaitThat("another hello", () -> legacyMaster.helloCount() > hellos);
+        cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
         legacyMaster.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
         cluster.awaitCount("http", "f2", 52);
         cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
@@ -132,11 +134,11 @@ class ImportTest {
   }
 
   @Test
-  void stoppedImportPrintsCompleteReport() throws Exception {
+  void importCommandPrintsFullReportWhenStopped() throws Exception {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1");
         BackgroundImport continuousImport =
             BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-      cluster.awaitThat("a hello", () -> legacyMaster.helloCount() > 0);
+      cluster.awaitThat("a hello", () -> legacyMaster.receivedHelloFrameCount() > 0);
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 100; i++) {
         legacyMaster.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
@@ -152,7 +154,7 @@ class ImportTest {
   void killedImportCommandDoesNotBlockTheNextImport() {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       try (BackgroundImport killed = BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-        cluster.awaitThat("a hello", () -> legacyMaster.helloCount() > 0);
+        cluster.awaitThat("a hello", () -> legacyMaster.receivedHelloFrameCount() > 0);
       }
       leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
@@ -176,10 +178,10 @@ class ImportTest {
       try (BackgroundImport continuousImport =
           BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
         cluster.awaitCount("http", "f3", 1);
-        int hellos = legacyMaster.helloCount();
+        int hellos = legacyMaster.receivedHelloFrameCount();
         legacyMaster.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-        cluster.awaitThat("another hello", () -> legacyMaster.helloCount() > hellos);
-        assertThat(leader.output())
+        cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
+        assertThat(leader.readDaemonLog())
             .containsPattern("byte 0 .*empty-key")
             .containsPattern("violates .* byte \\d+");
         assertThat(continuousImport.stopAndReadOutput())

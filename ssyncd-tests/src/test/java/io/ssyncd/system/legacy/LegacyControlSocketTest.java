@@ -65,7 +65,8 @@ class LegacyControlSocketTest {
         .members()
         .forEach(
             member ->
-                member.reconfigure("\"f1\" { config = \"" + member.poundConfig("f1") + "\" }", ""));
+                member.replaceInConfigFile(
+                    "\"f1\" { config = \"" + member.poundConfig("f1") + "\" }", ""));
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
   }

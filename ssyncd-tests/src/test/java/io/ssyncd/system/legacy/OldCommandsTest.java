@@ -74,7 +74,7 @@ class OldCommandsTest {
             List.of(Farm.Backend.of("10.0.0.1", 80)));
     Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
     PoundSimulatorProcess pound = host.startPound(farm, "--clock", LAST_ACCESS);
-    pound.command("add 0/0 alpha 0");
+    pound.runCommand("add 0/0 alpha 0");
     List<String> args = new ArrayList<>(List.of("-M", "--bind", address));
     args.addAll(List.of(host.poundFlags()));
     host.start(args.toArray(String[]::new)).assertSuccess();

@@ -39,9 +39,9 @@ class ChangingMembersTest {
             .members("lb1", "lb2", "lb3", "lb4")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.configuredMembersOf(name, FIRST);
+      spec.setMemberListInConfigOf(name, FIRST);
     }
-    return spec.configuredMembersOf("lb4", "lb4", "lb2");
+    return spec.setMemberListInConfigOf("lb4", "lb4", "lb2");
   }
 
   private static Optional<JsonNode> warning(DaemonMember member, String code) {
@@ -67,7 +67,7 @@ class ChangingMembersTest {
   }
 
   @Test
-  void newMemberIsRejectedUntilAddedThenCatchesUpDespiteStaleConfig() throws IOException {
+  void newNodeJoinsAndCatchesUpOnlyAfterMemberAddCommand() throws IOException {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").generateTraffic("client-", 1000);
@@ -121,7 +121,7 @@ class ChangingMembersTest {
         () ->
             cluster
                 .member("lb2")
-                .output()
+                .readDaemonLog()
                 .contains(nonMember.host().address() + " is not a member's address"));
     assertThat(voters(leader)).containsExactly(FIRST);
     assertThat(nonMember.status().orElseThrow().path("sessions").path("http").path("f1").asInt())

@@ -31,7 +31,7 @@ class QuorumTest {
   @TempDir Path dir;
 
   @Test
-  void statusReportsQuorumLossAndSurvivorWritesLastKnownSessions() throws IOException {
+  void lastSurvivingMemberReportsQuorumLossAndCanRestoreSessionsToPound() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

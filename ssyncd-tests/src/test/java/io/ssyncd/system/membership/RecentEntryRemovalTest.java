@@ -58,7 +58,7 @@ class RecentEntryRemovalTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .enableRecent()
+            .enableXtRecentReplication()
             .addConfigLine("recent.materialise = continuous")
             .addConfigLine("recent.materialise-interval = 100 ms")
             .addConfigLine("follower.cpu-percent = 30")
@@ -97,7 +97,7 @@ class RecentEntryRemovalTest {
 
   @Test
   @Tag("share-8")
-  void entriesRemovedByUnbanOrPortKnockingStayRemovedForOneMinute() throws Exception {
+  void deletedBanAndPortKnockingEntriesDoNotReappearWithinOneMinute() throws Exception {
     assertUnbanPersists(Duration.ofMinutes(1));
     assertClosedPortPersists(Duration.ofMinutes(1));
   }
@@ -134,7 +134,7 @@ class RecentEntryRemovalTest {
    * only from the Raft log.
    */
   @Test
-  void returningLeaderDoesNotRestoreBanRemovedWhileItWasDown() throws Exception {
+  void ipBanStaysLiftedWhenFormerLeaderRejoinsWithStaleKernelTable() throws Exception {
     writeToBannedTable(leader, "+" + CLIENT);
     awaitEverywhere("BANNED", true);
     leader.kill();

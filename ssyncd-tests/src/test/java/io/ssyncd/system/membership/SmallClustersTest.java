@@ -26,7 +26,7 @@ class SmallClustersTest {
   @TempDir Path dir;
 
   @Test
-  void countAndWriteLastKnownCommandsWorkOnSurvivorOfTwoMemberCluster() throws IOException {
+  void survivorOfTwoMemberClusterCanCountAndRestoreSessionsWithoutQuorum() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
             .members("lb1", "lb2")

@@ -89,7 +89,8 @@ class WipedMemberTest {
 
       assertThat(damaged.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
       String recoveryCommand = "mv " + log + " " + log + ".damaged";
-      assertThat(damaged.output()).contains("acknowledged index", "lost data", recoveryCommand);
+      assertThat(damaged.readDaemonLog())
+          .contains("acknowledged index", "lost data", recoveryCommand);
 
       ExternalCommand.run(List.of(recoveryCommand.split(" "))).assertSuccess();
       damaged.start();

@@ -193,7 +193,7 @@ class NftFarmTest {
     L4Farm.loadNftRules(network.namespaces().get(1), NftExample.RULES);
     ClusterSpec spec =
         spec()
-            .enableRecent()
+            .enableXtRecentReplication()
             .addConfigLine("recent.policies { \"_shop_*\" { seconds = 600 } }")
             .addConfigLine(NftExample.section())
             .addConfigLine("nft." + NftExample.fromRecent());

@@ -58,7 +58,7 @@ class NftOperatorTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .environment(
+            .setEnvironmentVariable(
                 "SSYNCD_JAVA_OPTS", "-XX:TieredStopAtLevel=1 -Dssyncd.log.segment-bytes=1048576")
             .addConfigLine(NftExample.section())
             .addConfigLine("nft.maps = [\"inet shop clients*\", \"ip kube affinity-*\"]")
@@ -201,7 +201,7 @@ class NftOperatorTest {
   }
 
   @Test
-  void elementsAddedWhileIngestIsStoppedAreReplicatedAfterStart() throws Exception {
+  void replicatesElementsAddedDuringPauseWhenReplicationResumes() throws Exception {
     assertThat(leader.runCtl("stop", "nft").assertSuccess().out())
         .isEqualTo("stopping nft sync service\n\n");
     network.of(leader).run("nft", "add element", MAP, "{ 10.9.1.3 : 0x200 }");

@@ -35,7 +35,7 @@ class JavaUpdateTest {
   @TempDir Path dir;
 
   @Test
-  void daemonStillRunsHooksAfterItsJdkIsDeletedAndHidesSystemdVariables() throws IOException {
+  void hooksRunWithoutSystemdVariablesEvenAfterDaemonsJdkIsDeleted() throws IOException {
     assumeTrue(NetworkNamespace.isPermitted(), "the check of a file set needs a mount namespace");
     Path jdk = copyJdk();
     Path set = Files.createDirectory(dir.resolve("web"));
@@ -60,11 +60,11 @@ class JavaUpdateTest {
             .addConfigLine("data.sets.www { zfs = tank/www, copies = tank/ssyncd }")
             .addMemberConfigLine("lb1", "hooks.any = \"%s/hook\"".formatted(bin))
             .addMemberConfigLine("lb1", "metrics.listen = off # until the reload")
-            .memberEnvironment("lb1", "JAVA_HOME", jdk.toString())
-            .memberEnvironment("lb1", "PATH", bin + ":" + System.getenv("PATH"))
-            .memberEnvironment("lb1", "NOTIFY_SOCKET", dir.resolve("notify").toString())
-            .memberEnvironment("lb1", "WATCHDOG_USEC", "30000000")
-            .memberEnvironment("lb1", "WATCHDOG_PID", "1");
+            .setMemberEnvironmentVariable("lb1", "JAVA_HOME", jdk.toString())
+            .setMemberEnvironmentVariable("lb1", "PATH", bin + ":" + System.getenv("PATH"))
+            .setMemberEnvironmentVariable("lb1", "NOTIFY_SOCKET", dir.resolve("notify").toString())
+            .setMemberEnvironmentVariable("lb1", "WATCHDOG_USEC", "30000000")
+            .setMemberEnvironmentVariable("lb1", "WATCHDOG_PID", "1");
     try (DaemonCluster cluster = spec.build()) {
       DaemonMember member = cluster.member("lb1").start();
       cluster.awaitThat("lb1 has started", () -> member.status().isPresent());
@@ -88,10 +88,11 @@ class JavaUpdateTest {
       }
 
       String metrics = member.host().address() + ":7780";
-      member.reconfigure("off # until the reload", "\"" + metrics + "\"");
+      member.replaceInConfigFile("off # until the reload", "\"" + metrics + "\"");
       member.runCtl("reload").assertSuccess();
       assertThat(get("http://" + metrics + "/metrics")).contains("ssyncd_applied_index");
-      assertThat(member.output()).doesNotContain("LinkError", "NoClassDefFound", "spawn helper");
+      assertThat(member.readDaemonLog())
+          .doesNotContain("LinkError", "NoClassDefFound", "spawn helper");
     }
   }
 

@@ -26,8 +26,8 @@ class SystemdTest {
     String socket = dir.resolve("notify").toString();
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
-            .memberEnvironment("lb1", "NOTIFY_SOCKET", socket)
-            .memberEnvironment("lb1", "WATCHDOG_USEC", "2000000");
+            .setMemberEnvironmentVariable("lb1", "NOTIFY_SOCKET", socket)
+            .setMemberEnvironmentVariable("lb1", "WATCHDOG_USEC", "2000000");
     try (SystemdSocket systemd = new SystemdSocket(socket);
         DaemonCluster cluster = spec.build()) {
       cluster.start("lb1");

@@ -48,7 +48,7 @@ class DataDirectoryPermissionsTest {
                 ExternalCommand.run(List.of("find", "" + member.dataDirectory(), "-perm", "/077"))
                     .out())
             .isEmpty();
-        assertThat(daemon.output())
+        assertThat(daemon.readLog())
             .containsOnlyOnce("could access " + member.dataDirectory() + " (mode 755)");
         assertThat(member.trackFile()).satisfies(file -> assertThat(mode(file)).isEqualTo(0644));
       }

@@ -57,13 +57,13 @@ class KeyFileTest {
 
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
       assertThat(checkConfig(next).err()).contains("ssyncd.cluster.key-file").contains("chmod 600");
-      next.reconfigure("ssyncd.cluster.key-file", "# ");
+      next.replaceInConfigFile("ssyncd.cluster.key-file", "# ");
       next.stop();
       next.start();
       cluster.awaitThat(
           "who has no key is told so, and takes no part",
           () ->
-              next.output().contains("the host that opened the connection has none")
+              next.readDaemonLog().contains("the host that opened the connection has none")
                   && next.status().filter(s -> s.path("leader").asText("").isEmpty()).isPresent());
     }
   }

@@ -36,10 +36,10 @@ class TlsMembersTest {
         ClusterSpec.inDirectory(dir)
             .enableTls()
             .members("lb1", "lb2", "lb3", "lb4")
-            .configuredMembersOf("lb4", "lb4", "lb2")
+            .setMemberListInConfigOf("lb4", "lb4", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.configuredMembersOf(name, FIRST);
+      spec.setMemberListInConfigOf(name, FIRST);
     }
     try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {

@@ -69,7 +69,7 @@ class TlsTest {
         "a complaint that names both sides",
         () ->
             member
-                .output()
+                .readDaemonLog()
                 .matches(
                     "(?s).*A connection from /127[0-9.:]+ to "
                         + member.name()
@@ -88,7 +88,10 @@ class TlsTest {
     }
     cluster.awaitThat(
         "the renewed certificate in use",
-        () -> member.output().contains("renewed certificate of ssyncd://test/" + member.name()));
+        () ->
+            member
+                .readDaemonLog()
+                .contains("renewed certificate of ssyncd://test/" + member.name()));
     assertThat(cluster.awaitSessions("f1", SESSIONS)).isNotNull();
   }
 
@@ -98,7 +101,7 @@ class TlsTest {
       runTlsCommand("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
           .assertSuccess();
       DaemonMember untrusted = cluster.member("lb3");
-      untrusted.reconfigure(tlsDir().toString(), dir.resolve("strange").toString());
+      untrusted.replaceInConfigFile(tlsDir().toString(), dir.resolve("strange").toString());
       cluster.start();
 
       cluster.await(
@@ -109,12 +112,15 @@ class TlsTest {
                   .filter(m -> m.status().filter(s -> s.path("quorum").asBoolean()).isPresent())
                   .findFirst());
       cluster.awaitThat(
-          "a complaint of the stranger", () -> untrusted.output().contains("another CA"));
+          "a complaint of the stranger", () -> untrusted.readDaemonLog().contains("another CA"));
       cluster.awaitThat(
           "a complaint about the stranger",
           () ->
-              cluster.member("lb1").output().contains("lb1 cannot connect to lb3 at")
-                  || cluster.member("lb2").output().contains("lb2 cannot connect to lb3 at"));
+              cluster.member("lb1").readDaemonLog().contains("lb1 cannot connect to lb3 at")
+                  || cluster
+                      .member("lb2")
+                      .readDaemonLog()
+                      .contains("lb2 cannot connect to lb3 at"));
       assertThat(untrusted.isAlive()).isTrue();
       assertThat(untrusted.status().orElseThrow().path("quorum").asBoolean()).isFalse();
     }
@@ -124,11 +130,11 @@ class TlsTest {
   void startupRejectsCertificateOfAnotherMember() {
     try (DaemonCluster cluster = spec().members("lb1", "lb2").build()) {
       DaemonMember member = cluster.member("lb1");
-      member.reconfigure("/lb1.crt", "/lb2.crt");
-      member.reconfigure("/lb1.key", "/lb2.key");
+      member.replaceInConfigFile("/lb1.crt", "/lb2.crt");
+      member.replaceInConfigFile("/lb1.key", "/lb2.key");
 
       assertThat(member.start().daemon().awaitExit()).isEqualTo(CONFIGURATION);
-      assertThat(member.output())
+      assertThat(member.readDaemonLog())
           .contains("ssyncd.cluster.tls.certificate " + tlsDir().resolve("lb2.crt"))
           .containsPattern("ssyncd://test/lb2.* ssyncd://test/lb1");
     }

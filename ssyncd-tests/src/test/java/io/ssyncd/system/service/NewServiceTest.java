@@ -37,7 +37,7 @@ class NewServiceTest {
         ClusterSpec.inDirectory(dir)
             .members("lb1", "lb2", "w1")
             .markAsWitness("w1")
-            .environment("SSYNCD_JAVA_OPTS", pluginJavaOptions());
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", pluginJavaOptions());
     for (String member : List.of("lb1", "lb2", "w1")) {
       Path lines = Files.createDirectories(dir.resolve("lines-" + member));
       spec.addMemberConfigLine(member, "custom { enabled = true, directory = \"" + lines + "\" }");

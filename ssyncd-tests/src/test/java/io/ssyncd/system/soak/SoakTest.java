@@ -80,7 +80,7 @@ class SoakTest {
             .defaultElectionTimeout()
             .addFarm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
             .addFarm(SoakTraffic.MARKER_FARM, "2x86400")
-            .environment("SSYNCD_JAVA_OPTS", "")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build();
     try (DaemonCluster closed = cluster) {
       closed.startPounds().start().awaitLeader();

@@ -56,7 +56,7 @@ final class SoakTraffic {
     long now = System.nanoTime();
     if (now - nextSweep >= 0) {
       nextSweep = now + SWEEP.toNanos();
-      leader.pound(FARM).command("expire");
+      leader.pound(FARM).runSimulatorCommand("expire");
     }
     if (leader == target && roundEnds - now > 0) {
       return;
@@ -68,7 +68,7 @@ final class SoakTraffic {
     roundEnds = now + Duration.ofSeconds(ROUND_SECONDS).toNanos();
     leader
         .pound(FARM)
-        .command(
+        .runSimulatorCommand(
             "rate %d %d round-%d- %d"
                 .formatted(RATE, ROUND_SECONDS, rounds++, RATE * ROUND_SECONDS / 2));
   }
@@ -85,7 +85,7 @@ final class SoakTraffic {
    * one, a single request.
    */
   private static void stop(DaemonMember member) {
-    member.pound(FARM).command("rate 1 1 last- 1");
+    member.pound(FARM).runSimulatorCommand("rate 1 1 last- 1");
   }
 
   /**
@@ -94,7 +94,7 @@ final class SoakTraffic {
    */
   void createMarkerSessions(DaemonMember leader) {
     for (int i = 0; i < MARKERS_PER_BATCH; i++) {
-      leader.pound(MARKER_FARM).command("request 0/0 " + key(acknowledged + i));
+      leader.pound(MARKER_FARM).runSimulatorCommand("request 0/0 " + key(acknowledged + i));
     }
     markings++;
   }

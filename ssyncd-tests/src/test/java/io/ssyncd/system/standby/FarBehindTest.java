@@ -55,7 +55,7 @@ class FarBehindTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .addConfigLine("cluster.durability = fsync")
-            .environment("SSYNCD_JAVA_OPTS", SMALL_FILES)
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     leader = cluster.startPounds().start().awaitLeader();

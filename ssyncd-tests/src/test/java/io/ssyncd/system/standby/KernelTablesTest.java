@@ -54,7 +54,7 @@ class KernelTablesTest {
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
             .onHosts(network.hosts())
-            .enableRecent()
+            .enableXtRecentReplication()
             .build();
   }
 
@@ -133,7 +133,7 @@ class KernelTablesTest {
    * unreplicated entry.
    */
   @Test
-  void dryRunReportsAndWriteRestoresEntryDeletedFromFollowerKernel() throws Exception {
+  void writeCommandRestoresMissingKernelEntryOnFollowerExceptInDryRun() throws Exception {
     for (int i = 1; i <= MANY; i++) {
       Files.writeString(
           network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113." + i + "\n");
@@ -203,7 +203,7 @@ class KernelTablesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void clearedHitCountsDoNotReappear(boolean onTheLeader) throws Exception {
+  void xtRecentHitCountsDoNotReappearAfterClearCommand(boolean onTheLeader) throws Exception {
     NetworkNamespace kernel = network.of(leader);
     kernel.addAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 5);

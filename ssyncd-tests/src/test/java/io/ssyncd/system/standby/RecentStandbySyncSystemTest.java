@@ -51,7 +51,7 @@ class RecentStandbySyncSystemTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .enableRecent()
+            .enableXtRecentReplication()
             .addConfigLine("recent.materialise = continuous")
             .addConfigLine("recent.materialise-interval = 100 ms")
             .addConfigLine("follower.cpu-percent = 30")

@@ -37,7 +37,7 @@ class ManySessionsTest {
         ClusterSpec.inDirectory(dir)
             .members("lb1")
             .addFarm("f1", Farms.ONE_SERVICE)
-            .environment("SSYNCD_JAVA_OPTS", "-Xmx2500m")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx2500m")
             .build()) {
       DaemonMember node = cluster.startPounds().start().awaitLeader();
       for (int held = STEP; held <= SESSIONS; held += STEP) {

@@ -41,7 +41,7 @@ class RefusedStartTest {
     DaemonMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output())
+    assertThat(member.readDaemonLog())
         .contains(member.config() + ":" + lineOf(member, "soket-dir"))
         .containsPattern("ssyncd\\.http\\.soket-dir .*unknown.* socket-dir");
   }
@@ -75,21 +75,21 @@ class RefusedStartTest {
   @Test
   void rejectsNonLoopbackAddressWithoutExplicitTlsSetting() {
     DaemonMember member = singleMember(spec());
-    member.reconfigure("tls { enabled = false }", "");
-    member.reconfigure(member.host().address(), "192.0.2.1");
+    member.replaceInConfigFile("tls { enabled = false }", "");
+    member.replaceInConfigFile(member.host().address(), "192.0.2.1");
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains("ssyncd.cluster.tls is missing");
+    assertThat(member.readDaemonLog()).contains("ssyncd.cluster.tls is missing");
   }
 
   @Test
   void unavailableListenAddressExitsWithTemporaryFailure() {
     for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
       DaemonMember member = singleMember(spec());
-      member.reconfigure(member.host().address(), host);
+      member.replaceInConfigFile(member.host().address(), host);
 
       assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
-      assertThat(member.output()).contains("Cannot listen on " + host);
+      assertThat(member.readDaemonLog()).contains("Cannot listen on " + host);
     }
   }
 
@@ -99,7 +99,7 @@ class RefusedStartTest {
     Files.createDirectories(member.controlSocket());
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains(member.controlSocket() + " is a directory");
+    assertThat(member.readDaemonLog()).contains(member.controlSocket() + " is a directory");
   }
 
   @Test
@@ -108,7 +108,7 @@ class RefusedStartTest {
     Files.writeString(member.dataDirectory(), "not a directory");
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).contains(member.dataDirectory().toString());
+    assertThat(member.readDaemonLog()).contains(member.dataDirectory().toString());
     assertThat(member.dataDirectory()).hasContent("not a directory");
   }
 
@@ -122,7 +122,7 @@ class RefusedStartTest {
             member.dataDirectory().resolve("identity"), Path.of("/proc/self/mem"));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
-    assertThat(member.output()).contains("Input/output error");
+    assertThat(member.readDaemonLog()).contains("Input/output error");
   }
 
   @ParameterizedTest
@@ -137,7 +137,7 @@ class RefusedStartTest {
     DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
-    assertThat(member.output()).contains("unreadable.conf", "Input/output error");
+    assertThat(member.readDaemonLog()).contains("unreadable.conf", "Input/output error");
   }
 
   @Test
@@ -175,7 +175,7 @@ class RefusedStartTest {
 
       assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
     }
-    assertThat(member.output()).contains(member.controlSocket() + " is in use");
+    assertThat(member.readDaemonLog()).contains(member.controlSocket() + " is in use");
   }
 
   @Test
@@ -184,7 +184,7 @@ class RefusedStartTest {
         singleMember(spec().addConfigLine("http.farms." + "f".repeat(200) + " {}"));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
-    assertThat(member.output()).containsPattern("1 to 26 .* 200");
+    assertThat(member.readDaemonLog()).containsPattern("1 to 26 .* 200");
   }
 
   private ClusterSpec spec() {

@@ -146,7 +146,7 @@ class ReleasedClusterTest {
   private static void assertWrittenToPoundAndKernel(
       ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
     for (RecordStore store : testbed.recordStores()) {
-      assertThat(store.read(leader))
+      assertThat(store.readLocalRecords(leader))
           .as("%s records that the leader %s wrote", store.kind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
               ofKind(expected, store).stream().map(store::formatRecord).toList());

@@ -30,7 +30,7 @@ class ResidentMemoryTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
             .addFarm("f1", Farms.THREE_SERVICES)
-            .environment("SSYNCD_JAVA_OPTS", "")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").generateTraffic("client-", SESSIONS);

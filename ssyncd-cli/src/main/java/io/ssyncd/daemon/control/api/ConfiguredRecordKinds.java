@@ -25,7 +25,7 @@ public final class ConfiguredRecordKinds {
   }
 
   /** Returns the factory for a record kind, or null if the kind is not configured. */
-  public @Nullable EndpointFactory factoryFor(Kind kind) {
+  public @Nullable EndpointFactory endpointFactoryFor(Kind kind) {
     return all.get(kind);
   }
 

@@ -86,8 +86,9 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    *
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
-  public void checkMayAddSessions(SyncNode to) throws NotPermittedException {
-    if (SecretRedactor.alwaysHidingSecretKeys(to::isSecret, RecordJsonConverter.forNode(to), this)
+  public void requirePermissionToAddSessions(SyncNode to) throws NotPermittedException {
+    if (SecretRedactor.createNonRevealingRedactor(
+            to::isSecret, RecordJsonConverter.forNode(to), this)
         .hasKeysForbiddenToClient(to.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "

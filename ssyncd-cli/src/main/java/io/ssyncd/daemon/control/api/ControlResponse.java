@@ -27,7 +27,7 @@ public interface ControlResponse {
    * @param onEviction called once, on another thread, to end the stream; must make the response
    *     finish
    */
-  default void markLongLived(Runnable onEviction) {}
+  default void markAsEvictableStream(Runnable onEviction) {}
 
   /**
    * Sends one item of a streamed response, such as a session. Items are buffered until {@link

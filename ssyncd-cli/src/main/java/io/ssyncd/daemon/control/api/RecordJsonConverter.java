@@ -34,7 +34,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
 
   /** Returns the record's value fields as JSON, without the key. */
   ObjectNode valuesToJson(SessionRecord record) {
-    EndpointFactory kind = kinds.factoryFor(record.key().kind());
+    EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
     ObjectNode item = putFields(backendFields(record), JSON.objectNode());
     return kind == null ? item : putFields(kind.valuesOf(record), item);
   }
@@ -43,7 +43,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   ObjectNode keyToJson(SessionKey key) {
     ObjectNode item = JSON.objectNode().put("kind", key.kind().word());
     putFields(serviceFields(key), item.put("scope", key.scopeName()));
-    putFields(identityFields(key), item);
+    putFields(recordIdentifierFields(key), item);
     return item.has("key") ? item.put("name", keyAlias(key)) : item;
   }
 
@@ -51,8 +51,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    * Returns the fields that identify a record within its farm, table or map. They may contain a
    * secret session key.
    */
-  public Fields identityFields(SessionKey key) {
-    EndpointFactory kind = kinds.factoryFor(key.kind());
+  public Fields recordIdentifierFields(SessionKey key) {
+    EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
     return kind == null ? Fields.NONE : kind.identityOf(key);
   }
 
@@ -78,7 +78,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    * fields belong to the same service.
    */
   public Fields storedServiceFields(SessionKey key) {
-    EndpointFactory kind = kinds.factoryFor(key.kind());
+    EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
     return kind == null ? Fields.NONE : kind.partOf(key);
   }
 
@@ -93,7 +93,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
 
   /** Returns the backend fields as stored in the replicated state. */
   public Fields storedBackendFields(SessionRecord record) {
-    EndpointFactory kind = kinds.factoryFor(record.key().kind());
+    EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
     return kind == null ? Fields.NONE : kind.targetOf(record);
   }
 

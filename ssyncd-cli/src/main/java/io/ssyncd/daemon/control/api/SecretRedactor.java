@@ -97,7 +97,7 @@ public final class SecretRedactor {
    * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
    * them.
    */
-  static SecretRedactor alwaysHidingSecretKeys(
+  static SecretRedactor createNonRevealingRedactor(
       Predicate<SessionKey> secret, RecordJsonConverter json, ControlClientCredentials access) {
     return new SecretRedactor(secret, json, access.canSeeSecrets(), /* reveal= */ false);
   }
@@ -141,7 +141,7 @@ public final class SecretRedactor {
    * Returns the JSON converter that does not hide secrets. The caller must not leak secret keys to
    * the client.
    */
-  public RecordJsonConverter unredactedJson() {
+  public RecordJsonConverter nonRedactingConverter() {
     return json;
   }
 
@@ -151,7 +151,7 @@ public final class SecretRedactor {
    *
    * @param equal whether the search text equals the session key
    */
-  public boolean isMatchPermittedForClient(SessionKey key, boolean equal) {
+  public boolean isMatchVisibleToClient(SessionKey key, boolean equal) {
     // The response tells the client whether the search skipped any secret key. Set that flag for
     // non-matching secret keys too. Otherwise the flag would tell an unauthorized client that it
     // had guessed a key correctly.
@@ -168,7 +168,7 @@ public final class SecretRedactor {
   }
 
   /** Adds {@code secretsSkipped} to the response if a search skipped secret keys. */
-  public ObjectNode markIfSecretsSkipped(ObjectNode response) {
+  public ObjectNode addSecretsSkippedFlagIfNeeded(ObjectNode response) {
     return skipped ? response.put("secretsSkipped", true) : response;
   }
 
@@ -188,14 +188,14 @@ public final class SecretRedactor {
   boolean hasKeysForbiddenToClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
-            .anyMatch(scope -> scopeHasKeyForbiddenToClient(scope, table));
+            .anyMatch(scope -> farmOrTableHasKeyForbiddenToClient(scope, table));
   }
 
   /**
    * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
-  private boolean scopeHasKeyForbiddenToClient(Scope scope, TableView table) {
+  private boolean farmOrTableHasKeyForbiddenToClient(Scope scope, TableView table) {
     Set<Fields> checkedServices = new HashSet<>();
     Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);

@@ -44,7 +44,7 @@ public final class DrainHandler implements ControlHandler {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     boolean force = request.path("force").asBoolean();
     PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
-    Optional<String> obstacle = findReasonToRefuse(node.status());
+    Optional<String> obstacle = findReasonStoppingIsUnsafe(node.status());
     if (obstacle.isPresent() && !force) {
       throw new LogUnavailableException(obstacle.get());
     }
@@ -70,7 +70,7 @@ public final class DrainHandler implements ControlHandler {
     try {
       reply.sendResult(
           ExitCode.OK,
-          QuitHandler.shutdownResponse(extraHandoverTime)
+          QuitHandler.buildShutdownResponse(extraHandoverTime)
               .put("version", 1)
               .put("successor", successor)
               .put("forced", obstacle.orElse(null)));
@@ -80,7 +80,7 @@ public final class DrainHandler implements ControlHandler {
   }
 
   /** Returns the reason why stopping this member is unsafe, or empty if stopping is safe. */
-  private static Optional<String> findReasonToRefuse(NodeStatus status) {
+  private static Optional<String> findReasonStoppingIsUnsafe(NodeStatus status) {
     List<MemberStatus> others =
         status.members().stream()
             .filter(member -> !member.name().equals(status.node()))

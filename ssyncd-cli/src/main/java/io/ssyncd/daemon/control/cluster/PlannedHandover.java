@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeState;
@@ -94,7 +94,8 @@ final class PlannedHandover {
     }
     overriddenReason = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
     reply.sendProgress("transferring leadership");
-    ClusterCall.awaitLeadershipTransfer(node.transfer(check.target()), extraHandoverTime, reply);
+    ClusterRequestWaiter.awaitLeadershipTransfer(
+        node.transfer(check.target()), extraHandoverTime, reply);
   }
 
   /**
@@ -126,7 +127,7 @@ final class PlannedHandover {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
     while (true) {
       status = node.status();
-      Optional<MemberStatus> leader = findRemoteLeader(status);
+      Optional<MemberStatus> leader = findLeaderOtherThanSelf(status);
       if (leader.isPresent() && leader.get().state() == NodeState.INGESTING) {
         return leader.get().name();
       }
@@ -157,7 +158,7 @@ final class PlannedHandover {
   }
 
   /** Returns the leader, or empty if no leader is known or this member is the leader. */
-  private static Optional<MemberStatus> findRemoteLeader(NodeStatus status) {
+  private static Optional<MemberStatus> findLeaderOtherThanSelf(NodeStatus status) {
     return status.members().stream()
         .filter(member -> member.name().equals(status.leader()))
         .filter(member -> !member.name().equals(status.node()))

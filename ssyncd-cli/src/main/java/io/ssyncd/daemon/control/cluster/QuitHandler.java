@@ -29,7 +29,7 @@ public final class QuitHandler implements ControlHandler {
    * Returns the daemon's process ID and any extra time that the client should allow for the
    * shutdown.
    */
-  static ObjectNode shutdownResponse(Duration extraShutdownTime) {
+  static ObjectNode buildShutdownResponse(Duration extraShutdownTime) {
     return extraShutdownTime.isZero()
         ? PingHandler.processIdJson()
         : PingHandler.processIdJson().put("delaySeconds", extraShutdownTime.toSeconds());
@@ -38,7 +38,7 @@ public final class QuitHandler implements ControlHandler {
   @Override
   public void handle(ObjectNode request, ControlResponse reply) throws IOException {
     try {
-      reply.sendResult(ExitCode.OK, shutdownResponse(extraShutdownTime));
+      reply.sendResult(ExitCode.OK, buildShutdownResponse(extraShutdownTime));
     } finally {
       quit.run(); // Stop the daemon even if the client disconnected before the response.
     }

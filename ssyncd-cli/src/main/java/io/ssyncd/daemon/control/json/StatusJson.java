@@ -37,9 +37,9 @@ public final class StatusJson {
     node.put("digest", status.digest());
     ArrayNode members = node.putArray("members");
     status.members().forEach(member -> members.add(memberJson(member)));
-    node.set("keepalived", vipJson(status.address()));
+    node.set("keepalived", vipStatusToJson(status.address()));
     ObjectNode sessions = node.putObject("sessions");
-    alwaysListedKinds().forEach(sessions::putObject);
+    recordKindsListedEvenIfEmpty().forEach(sessions::putObject);
     status
         .sessions()
         .forEach(
@@ -47,8 +47,8 @@ public final class StatusJson {
     ArrayNode sinks = node.putArray("sinks");
     ArrayNode sources = node.putArray("sources");
     for (FeedStatus feed : status.feeds()) {
-      sinks.add(sinkJson(feed));
-      sources.add(sourceJson(feed));
+      sinks.add(localWriteStatusToJson(feed));
+      sources.add(localReadStatusToJson(feed));
     }
     ArrayNode queues = node.putArray("queues");
     for (NodeStatus.QueueStatus queue : status.queues()) {
@@ -69,7 +69,7 @@ public final class StatusJson {
    * Returns the record kinds that the JSON output lists even when they have no records. Scripts
    * rely on these keys.
    */
-  public static List<String> alwaysListedKinds() {
+  public static List<String> recordKindsListedEvenIfEmpty() {
     return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
   }
 
@@ -115,7 +115,7 @@ public final class StatusJson {
     return node;
   }
 
-  private static ObjectNode vipJson(NodeStatus.AddressStatus address) {
+  private static ObjectNode vipStatusToJson(NodeStatus.AddressStatus address) {
     ObjectNode node = JSON.objectNode();
     node.put("track", address.track());
     node.put("trackWhy", address.trackWhy());
@@ -126,7 +126,7 @@ public final class StatusJson {
     return node;
   }
 
-  private static ObjectNode sinkJson(FeedStatus feed) {
+  private static ObjectNode localWriteStatusToJson(FeedStatus feed) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", feed.feed().kind().word());
     node.put("scope", feed.feed().name());
@@ -142,7 +142,7 @@ public final class StatusJson {
     return node;
   }
 
-  private static ObjectNode sourceJson(FeedStatus feed) {
+  private static ObjectNode localReadStatusToJson(FeedStatus feed) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", feed.feed().kind().word());
     node.put("scope", feed.feed().name());

@@ -41,7 +41,7 @@ record ChangeFilter(
     request.path("ops").forEach(word -> operations.add(validateOperation(word.asText())));
     return new ChangeFilter(
         request.hasNonNull("kind")
-            ? Optional.of(redactor.unredactedJson().kinds().parseKind(request))
+            ? Optional.of(redactor.nonRedactingConverter().kinds().parseKind(request))
             : Optional.empty(),
         request.hasNonNull("scope")
             ? Optional.of(request.path("scope").asText())
@@ -62,7 +62,7 @@ record ChangeFilter(
   }
 
   /** Returns whether a change to a single record matches this filter. */
-  boolean matches(String operation, SessionKey key) {
+  boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
         && matchesScope(key.kind(), key.scopeName())
         && (searchTerm.isEmpty() || searchTerm.get().matches(key));
@@ -74,7 +74,7 @@ record ChangeFilter(
    *
    * @param name the affected farm or table, or null if all records of the kind are affected
    */
-  boolean matches(String operation, Kind changedKind, @Nullable String name) {
+  boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String name) {
     return matchesOperation(operation) && matchesScope(changedKind, name);
   }
 
@@ -82,7 +82,7 @@ record ChangeFilter(
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean matches(String operation) {
+  boolean matchesChangeOfAllRecords(String operation) {
     return matchesOperation(operation);
   }
 

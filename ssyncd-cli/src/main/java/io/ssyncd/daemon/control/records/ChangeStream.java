@@ -46,7 +46,7 @@ final class ChangeStream implements TableListener {
 
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
-  private final BlockingQueue<AppliedEntry> queue = new LinkedBlockingQueue<>();
+  private final BlockingQueue<QueuedStateChange> queue = new LinkedBlockingQueue<>();
   private final AtomicInteger depth = new AtomicInteger();
   private final ChangeFilter filter;
   private final SecretRedactor redactor;
@@ -74,36 +74,36 @@ final class ChangeStream implements TableListener {
    * A queued change to the replicated state: either an applied log entry or, if {@code restored} is
    * true, a snapshot that replaced the entire state.
    */
-  private record AppliedEntry(long index, @Nullable Entry entry, boolean restored) {
-    static AppliedEntry ofEntry(long index, @Nullable Entry entry) {
-      return new AppliedEntry(index, entry, /* restored= */ false);
+  private record QueuedStateChange(long index, @Nullable Entry entry, boolean restored) {
+    static QueuedStateChange ofEntry(long index, @Nullable Entry entry) {
+      return new QueuedStateChange(index, entry, /* restored= */ false);
     }
 
-    static AppliedEntry ofSnapshot(long index) {
-      return new AppliedEntry(index, null, /* restored= */ true);
+    static QueuedStateChange ofSnapshot(long index) {
+      return new QueuedStateChange(index, null, /* restored= */ true);
     }
 
     /**
      * Returns how many changes this log entry counts as towards the queue limit: one for the entry,
      * plus one for each of its mutations.
      */
-    int queuedChangeCount() {
-      return 1 + mutations(entry).size();
+    int weightTowardsQueueLimit() {
+      return 1 + extractMutations(entry).size();
     }
   }
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    enqueue(AppliedEntry.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
+    enqueue(QueuedStateChange.ofEntry(index, outcome == Outcome.APPLIED ? entry : null));
   }
 
   @Override
   public void restored(long index) {
-    enqueue(AppliedEntry.ofSnapshot(index));
+    enqueue(QueuedStateChange.ofSnapshot(index));
   }
 
-  private void enqueue(AppliedEntry applied) {
-    if (overrun || depth.addAndGet(applied.queuedChangeCount()) > MAX_QUEUED_CHANGES) {
+  private void enqueue(QueuedStateChange applied) {
+    if (overrun || depth.addAndGet(applied.weightTowardsQueueLimit()) > MAX_QUEUED_CHANGES) {
       overrun = true;
     } else {
       queue.add(applied);
@@ -117,7 +117,7 @@ final class ChangeStream implements TableListener {
     evicted = true;
     // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
     // so that it ends the stream immediately.
-    queue.add(AppliedEntry.ofEntry(0, null));
+    queue.add(QueuedStateChange.ofEntry(0, null));
   }
 
   /**
@@ -133,7 +133,7 @@ final class ChangeStream implements TableListener {
     long last = index;
     boolean skipReported = false;
     while (!overrun) {
-      AppliedEntry next = queue.poll(HEARTBEAT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+      QueuedStateChange next = queue.poll(HEARTBEAT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
       if (evicted) {
         reply.sendError(
             ExitCode.TRY_AGAIN,
@@ -145,11 +145,12 @@ final class ChangeStream implements TableListener {
         reply.sendItem(JSON.objectNode().put("index", last));
       } else {
         last = next.index();
-        depth.addAndGet(-next.queuedChangeCount());
+        depth.addAndGet(-next.weightTowardsQueueLimit());
         sendMatchingChanges(next, reply);
       }
       if (redactor.hasSkippedSecrets() && !skipReported) {
-        reply.sendItem(redactor.markIfSecretsSkipped(JSON.objectNode().put("index", last)));
+        reply.sendItem(
+            redactor.addSecretsSkippedFlagIfNeeded(JSON.objectNode().put("index", last)));
         skipReported = true;
       }
       if (queue.isEmpty()) {
@@ -163,7 +164,8 @@ final class ChangeStream implements TableListener {
             + " changes behind; run the command again");
   }
 
-  private void sendMatchingChanges(AppliedEntry applied, ControlResponse reply) throws IOException {
+  private void sendMatchingChanges(QueuedStateChange applied, ControlResponse reply)
+      throws IOException {
     List<ObjectNode> changes = toJsonItems(applied);
     for (ObjectNode change : changes) {
       reply.sendItem(change.put("index", applied.index()));
@@ -173,11 +175,13 @@ final class ChangeStream implements TableListener {
     }
   }
 
-  private List<ObjectNode> toJsonItems(AppliedEntry applied) {
+  private List<ObjectNode> toJsonItems(QueuedStateChange applied) {
     if (applied.restored()) {
-      return filter.matches("restored") ? List.of(newChangeItem("restored")) : List.of();
+      return filter.matchesChangeOfAllRecords("restored")
+          ? List.of(newChangeItem("restored"))
+          : List.of();
     }
-    List<Mutation> mutations = mutations(applied.entry());
+    List<Mutation> mutations = extractMutations(applied.entry());
     if (!mutations.isEmpty()) {
       return mutations.stream().flatMap(this::mutationToJson).toList();
     }
@@ -185,12 +189,12 @@ final class ChangeStream implements TableListener {
         && command.operation() instanceof Entry.Operation.Clear clear
         && !clear.equals(DropWatermark.NO_OP)) {
       Scope scope = clear.scope();
-      return clearToJson(clear.kind(), scope == null ? null : scope.name()).toList();
+      return clearOperationToJson(clear.kind(), scope == null ? null : scope.name()).toList();
     }
     return List.of();
   }
 
-  private static List<Mutation> mutations(@Nullable Entry entry) {
+  private static List<Mutation> extractMutations(@Nullable Entry entry) {
     if (entry instanceof Entry.Batch batch) {
       return batch.mutations();
     }
@@ -200,20 +204,21 @@ final class ChangeStream implements TableListener {
   private Stream<ObjectNode> mutationToJson(Mutation change) {
     if (change instanceof Mutation.Put put) {
       SessionRecord session = put.session();
-      return filter.matches("put", session.key())
+      return filter.matchesRecordChange("put", session.key())
           ? Stream.of(newChangeItem("put").setAll(redactor.recordToJson(session)))
           : Stream.empty();
     }
     if (change instanceof Mutation.Delete delete) {
-      return filter.matches("delete", delete.key()) && !existsUnderOtherKey.test(delete.key())
+      return filter.matchesRecordChange("delete", delete.key())
+              && !existsUnderOtherKey.test(delete.key())
           ? Stream.of(newChangeItem("delete").setAll(redactor.keyToJson(delete.key())))
           : Stream.empty();
     }
-    return clearToJson(change.scope().kind(), change.scope().name());
+    return clearOperationToJson(change.scope().kind(), change.scope().name());
   }
 
-  private Stream<ObjectNode> clearToJson(Kind kind, @Nullable String scope) {
-    if (!filter.matches("clear", kind, scope)) {
+  private Stream<ObjectNode> clearOperationToJson(Kind kind, @Nullable String scope) {
+    if (!filter.matchesBulkChange("clear", kind, scope)) {
       return Stream.empty();
     }
     ObjectNode node = newChangeItem("clear").put("kind", kind.word());

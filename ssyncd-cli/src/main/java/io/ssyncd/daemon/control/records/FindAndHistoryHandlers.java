@@ -75,7 +75,7 @@ public final class FindAndHistoryHandlers {
       putIndexAndTime(match.putObject("latest"), latest);
       matches.add(match);
     }
-    reply.sendResult(exitCode(found, redactor), redactor.markIfSecretsSkipped(document));
+    reply.sendResult(exitCode(found, redactor), redactor.addSecretsSkippedFlagIfNeeded(document));
   }
 
   /**
@@ -132,7 +132,7 @@ public final class FindAndHistoryHandlers {
     }
     document.put("more", history.more());
     reply.sendResult(
-        exitCode(history.records(), redactor), redactor.markIfSecretsSkipped(document));
+        exitCode(history.records(), redactor), redactor.addSecretsSkippedFlagIfNeeded(document));
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {
@@ -140,7 +140,7 @@ public final class FindAndHistoryHandlers {
     if (filter.searchTerm().isEmpty()) {
       throw new IllegalArgumentException("specify a session key or a client address to search for");
     }
-    return key -> filter.matches("put", key);
+    return key -> filter.matchesRecordChange("put", key);
   }
 
   private static String formatTimestamp(long ms) {

@@ -55,7 +55,7 @@ public final class PairModeWriteHandler implements ControlHandler {
     if (hasNothingToWrite(writeRequest)) {
       WriteReport none = node.write(writeRequest).get();
       return none.result() == Result.REFUSED
-          ? withResultAndNote(
+          ? copyReportWithResultAndNote(
               none,
               Result.OK,
               List.of(),
@@ -70,7 +70,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       report = node.write(toLocalReplicaRequest(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? succeedIfPoundIsUpToDate(writeRequest, report)
+        ? convertRefusalToSuccessIfPoundIsUpToDate(writeRequest, report)
         : report;
   }
 
@@ -106,14 +106,15 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport succeedIfPoundIsUpToDate(WriteRequest writeRequest, WriteReport refused)
+  private WriteReport convertRefusalToSuccessIfPoundIsUpToDate(
+      WriteRequest writeRequest, WriteReport refused)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;
     return same
-        ? withResultAndNote(
+        ? copyReportWithResultAndNote(
             dry,
             Result.OK,
             List.of(),
@@ -122,7 +123,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         : refused;
   }
 
-  private static WriteReport withResultAndNote(
+  private static WriteReport copyReportWithResultAndNote(
       WriteReport report, Result result, List<String> errors, String note) {
     List<String> notes = new ArrayList<>(report.notes());
     notes.add(note);

@@ -66,14 +66,14 @@ public final class PurgeHandler implements ControlHandler {
     List<Scope> undeletableScopes =
         dryRun
             ? List.of()
-            : findScopesWithoutLocalDelete(report, redactor.unredactedJson().kinds());
+            : findTablesThatKeepPurgedEntries(report, redactor.nonRedactingConverter().kinds());
     int done =
         undeletableScopes.isEmpty()
             ? onlySecretsSkipped ? ExitCode.NO_PERMISSION : ExitCode.OK
             : ExitCode.REFUSED;
     reply.sendResult(
         report.complete() ? done : ExitCode.TRY_AGAIN,
-        redactor.markIfSecretsSkipped(toJson(report, dryRun, undeletableScopes)));
+        redactor.addSecretsSkippedFlagIfNeeded(toJson(report, dryRun, undeletableScopes)));
   }
 
   /**
@@ -81,13 +81,13 @@ public final class PurgeHandler implements ControlHandler {
    * delete from them. The response lists them for the operator. Pound also keeps purged sessions
    * until they expire, but its farms are not listed, because the manual documents this.
    */
-  private static List<Scope> findScopesWithoutLocalDelete(
+  private static List<Scope> findTablesThatKeepPurgedEntries(
       PurgeReport report, ConfiguredRecordKinds kinds) {
     return report.purged().keySet().stream()
         .filter(scope -> !scope.kind().isProxy())
         .filter(
             scope -> {
-              EndpointFactory kind = kinds.factoryFor(scope.kind());
+              EndpointFactory kind = kinds.endpointFactoryFor(scope.kind());
               return kind != null && !kind.forgets();
             })
         .toList();
@@ -102,7 +102,7 @@ public final class PurgeHandler implements ControlHandler {
       ObjectNode request, long nowMs, SecretRedactor redactor) {
     List<Predicate<SessionRecord>> all = new ArrayList<>();
     if (request.hasNonNull("kind")) {
-      var kind = redactor.unredactedJson().kinds().parseKind(request);
+      var kind = redactor.nonRedactingConverter().kinds().parseKind(request);
       all.add(record -> record.key().kind() == kind);
     }
     if (request.hasNonNull("scope")) {

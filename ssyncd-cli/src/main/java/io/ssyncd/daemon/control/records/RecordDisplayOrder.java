@@ -68,7 +68,7 @@ final class RecordDisplayOrder {
   static List<SessionRecord> sortForDisplay(
       Collection<SessionRecord> records, SecretRedactor redactor) {
     List<SessionRecord> all = new ArrayList<>(records.size());
-    for (List<SessionRecord> part : groupByService(records, redactor.unredactedJson())) {
+    for (List<SessionRecord> part : groupByService(records, redactor.nonRedactingConverter())) {
       part.stream()
           .map(record -> toSortable(record, redactor))
           .sorted()
@@ -80,8 +80,8 @@ final class RecordDisplayOrder {
   private static SortableRecord toSortable(SessionRecord record, SecretRedactor redactor) {
     SessionKey key = record.key();
     return new SortableRecord(
-        redactor.isHiddenInOutput(key) ? redactor.unredactedJson().keyAlias(key) : null,
-        redactor.unredactedJson().localView().here(key).orElse(key),
+        redactor.isHiddenInOutput(key) ? redactor.nonRedactingConverter().keyAlias(key) : null,
+        redactor.nonRedactingConverter().localView().here(key).orElse(key),
         record);
   }
 

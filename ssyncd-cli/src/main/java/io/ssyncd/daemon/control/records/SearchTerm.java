@@ -83,7 +83,7 @@ final class SearchTerm {
    * Returns whether the search text matches the record's session key, key alias or client address.
    */
   boolean matches(SessionKey key) {
-    Fields identityFields = redactor.unredactedJson().identityFields(key);
+    Fields identityFields = redactor.nonRedactingConverter().recordIdentifierFields(key);
     return matchesKey(key, identityFields)
         || address != null
             && (address.equals(identityFields.text("address"))
@@ -95,7 +95,7 @@ final class SearchTerm {
    * fields are ignored.
    */
   boolean matchesKey(SessionKey key) {
-    return matchesKey(key, redactor.unredactedJson().identityFields(key));
+    return matchesKey(key, redactor.nonRedactingConverter().recordIdentifierFields(key));
   }
 
   private boolean matchesKey(SessionKey key, Fields identityFields) {
@@ -103,13 +103,13 @@ final class SearchTerm {
     if (text == null) {
       return false;
     }
-    if (name != null && name.equals(redactor.unredactedJson().keyAlias(key))) {
+    if (name != null && name.equals(redactor.nonRedactingConverter().keyAlias(key))) {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
     // Skip the permission check for secret session keys if the search text is an IP address. A
     // secret key consists of Base64 credentials, so it can never equal an IP address.
-    return address != null ? equal : !aliasOnly && redactor.isMatchPermittedForClient(key, equal);
+    return address != null ? equal : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
   }
 
   /**

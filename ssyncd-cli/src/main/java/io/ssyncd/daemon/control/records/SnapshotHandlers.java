@@ -64,7 +64,7 @@ public final class SnapshotHandlers {
       throws IOException, InterruptedException {
     InputStream body = reply.requestBody();
     try {
-      reply.clientCredentials().checkMayAddSessions(node);
+      reply.clientCredentials().requirePermissionToAddSessions(node);
       RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean());
       reply.sendResult(
           ExitCode.OK,

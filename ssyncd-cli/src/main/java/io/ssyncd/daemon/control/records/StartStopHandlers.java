@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.api.ClusterCall;
+import io.ssyncd.daemon.control.api.ClusterRequestWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -63,7 +63,7 @@ public final class StartStopHandlers {
     // replicated. The state of the local connections to Pound and the kernel would be misleading,
     // because they open and close with a delay.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
-    ClusterCall.await(node.execute(operation));
+    ClusterRequestWaiter.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));
   }
 }

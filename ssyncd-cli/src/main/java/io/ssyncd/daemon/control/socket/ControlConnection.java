@@ -77,7 +77,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    */
   Optional<byte[]> readRequest(int limit) throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(limit);
-    beginClientWait();
+    startStallTimer();
     try {
       while (buffer.hasRemaining()) {
         int before = buffer.position();
@@ -94,7 +94,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         }
       }
     } finally {
-      endClientWait();
+      stopStallTimer();
       readingRequest = false;
     }
     sendError(ExitCode.USAGE, "the request exceeds the limit of " + limit + " bytes");
@@ -112,7 +112,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
   }
 
   @Override
-  public void markLongLived(Runnable onEviction) {
+  public void markAsEvictableStream(Runnable onEviction) {
     evictionCallback = onEviction;
   }
 
@@ -131,7 +131,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   /**
    * Stops the response to free a connection slot. The response must have been marked with {@link
-   * #markLongLived}.
+   * #markAsEvictableStream}.
    */
   void evict() {
     evicted = true;
@@ -169,11 +169,11 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         bytesAfterRequest.get(to, offset, part);
         return part;
       }
-      beginClientWait();
+      startStallTimer();
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        endClientWait();
+        stopStallTimer();
       }
     }
   }
@@ -212,21 +212,21 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     pending.reset();
     try {
       while (out.hasRemaining()) {
-        beginClientWait();
+        startStallTimer();
         channel.write(out);
       }
     } finally {
-      endClientWait();
+      stopStallTimer();
     }
   }
 
-  private void beginClientWait() {
+  private void startStallTimer() {
     // Set the lowest bit so that the timestamp is never 0. The value 0 is reserved for "not waiting
     // for the client".
     waitingSince = System.nanoTime() | 1;
   }
 
-  private void endClientWait() {
+  private void stopStallTimer() {
     waitingSince = 0;
   }
 

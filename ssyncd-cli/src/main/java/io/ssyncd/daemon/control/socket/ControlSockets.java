@@ -41,15 +41,16 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      open(ControlAccessRole.VIEWERS, control.viewers());
-      open(ControlAccessRole.SECRETS, control.secrets());
+      openOrRemoveRoleSocket(ControlAccessRole.VIEWERS, control.viewers());
+      openOrRemoveRoleSocket(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void open(ControlAccessRole role, Optional<String> group) throws IOException {
+  private void openOrRemoveRoleSocket(ControlAccessRole role, Optional<String> group)
+      throws IOException {
     if (group.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, group.get(), requests));
     } else {

@@ -37,7 +37,7 @@ final class BackendSessionCounter {
   private final Supplier<RecordJsonConverter> json;
   private long countedNanos;
   private long countedIndex = -1;
-  private Collection<BackendTally> counted = List.of();
+  private Collection<BackendSessionCount> counted = List.of();
 
   /**
    * Creates the counter.
@@ -55,22 +55,22 @@ final class BackendSessionCounter {
    * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
    * @param more the number of omitted rows
    */
-  record BackendRows(List<ObjectNode> rows, long more) {}
+  record SessionCountsPerBackend(List<ObjectNode> rows, long more) {}
 
   /** The key by which sessions are grouped: their farm or map, service and backend. */
   private record BackendKey(Scope scope, Fields part, Fields target) {}
 
   /** The number of sessions of one backend, with one sample session that identifies the backend. */
-  private static final class BackendTally {
+  private static final class BackendSessionCount {
     private final SessionRecord sample;
     private long sessions;
 
-    BackendTally(SessionRecord sample) {
+    BackendSessionCount(SessionRecord sample) {
       this.sample = sample;
     }
   }
 
-  synchronized BackendRows currentCounts() {
+  synchronized SessionCountsPerBackend currentCounts() {
     long nanos = System.nanoTime();
     long index = table.get().appliedIndex();
     boolean cacheExpired =
@@ -83,9 +83,9 @@ final class BackendSessionCounter {
     return toDisplayRows(json.get());
   }
 
-  private static Collection<BackendTally> countSessionsPerBackend(
+  private static Collection<BackendSessionCount> countSessionsPerBackend(
       TableView table, RecordJsonConverter json) {
-    Map<BackendKey, BackendTally> counts = new HashMap<>();
+    Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
         Fields target = json.storedBackendFields(record);
@@ -94,7 +94,7 @@ final class BackendSessionCounter {
         }
         counts.computeIfAbsent(
                 new BackendKey(scope, json.storedServiceFields(record.key()), target),
-                unused -> new BackendTally(record))
+                unused -> new BackendSessionCount(record))
             .sessions++;
       }
     }
@@ -106,9 +106,9 @@ final class BackendSessionCounter {
    * backend in different ways, such as by label or by position in pound.cfg. Such records are
    * counted in the same row.
    */
-  private BackendRows toDisplayRows(RecordJsonConverter converter) {
+  private SessionCountsPerBackend toDisplayRows(RecordJsonConverter converter) {
     Map<BackendKey, Long> sessions = new HashMap<>();
-    for (BackendTally count : counted) {
+    for (BackendSessionCount count : counted) {
       SessionRecord sample = count.sample;
       BackendKey backend =
           new BackendKey(
@@ -123,7 +123,7 @@ final class BackendSessionCounter {
             .limit(MAX_ROWS)
             .map(row -> toJsonRow(row.getKey()).put("sessions", row.getValue()))
             .toList();
-    return new BackendRows(rows, sessions.size() - rows.size());
+    return new SessionCountsPerBackend(rows, sessions.size() - rows.size());
   }
 
   private static ObjectNode toJsonRow(BackendKey backend) {

@@ -35,7 +35,7 @@ public final class StatusHandlers {
   public Map<String, ControlHandler> handlersByName() {
     return Map.of(
         "status", this::handleStatus,
-        "mode", (request, reply) -> handleMode(reply),
+        "mode", (request, reply) -> handleMasterOrBackupQuery(reply),
         "members", (request, reply) -> handleMembers(reply));
   }
 
@@ -51,13 +51,13 @@ public final class StatusHandlers {
     if (request.path("details").asBoolean()) {
       // Add member details only on request. They serve the text output of "ssyncdctl status" and
       // are not part of the stable JSON format.
-      StatusPageData.addDetails(document, node.memberDetails());
+      StatusPageData.addMemberDetails(document, node.memberDetails());
     }
     extraFields.forEach((field, part) -> document.set(field, part.get()));
     reply.sendResult(StatusJson.exitCode(status), document);
   }
 
-  private void handleMode(ControlResponse reply) throws IOException {
+  private void handleMasterOrBackupQuery(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
     // Report "master" only for a leader that is not a witness. A witness is a member that only
     // votes; if it wins an election, it just passes leadership on to a load balancer.

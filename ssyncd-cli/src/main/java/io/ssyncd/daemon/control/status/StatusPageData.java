@@ -73,8 +73,8 @@ public final class StatusPageData {
   private final SyncNode node;
   private final Map<String, Supplier<JsonNode>> extraSections;
   private final BackendSessionCounter backends;
-  private BackendSessionCounter.BackendRows counted =
-      new BackendSessionCounter.BackendRows(List.of(), 0);
+  private BackendSessionCounter.SessionCountsPerBackend counted =
+      new BackendSessionCounter.SessionCountsPerBackend(List.of(), 0);
   private long countAgainNanos = System.nanoTime();
 
   /**
@@ -92,7 +92,7 @@ public final class StatusPageData {
   /** Returns the current cluster status as JSON for the status page. */
   public ObjectNode currentStatus() {
     ObjectNode document = toPublicJson(node.status());
-    addDetails(document, node.memberDetails());
+    addMemberDetails(document, node.memberDetails());
     document.put("cluster", node.cluster());
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
@@ -113,7 +113,7 @@ public final class StatusPageData {
           "upgrade",
           StatusSummary.describeUpgrade(new StatusResponse(all), TerminalEscaper::escape));
     }
-    document.set("warnings", warnings(status));
+    document.set("warnings", redactedWarningsToJson(status));
     document.set("feeds", feedStatusesToJson(status));
     document.set("records", recordsByKind(status));
     document.set("scopes", largestScopesToJson(status));
@@ -124,9 +124,9 @@ public final class StatusPageData {
   /**
    * Adds VIP ownership, last contact time, release and uptime to each member in the JSON document.
    */
-  static void addDetails(ObjectNode document, List<MemberDetails> details) {
+  static void addMemberDetails(ObjectNode document, List<MemberDetails> details) {
     for (JsonNode member : document.path("members")) {
-      MemberDetails memberDetails = detailsOf(member.path("name").asText(), details);
+      MemberDetails memberDetails = findMemberDetails(member.path("name").asText(), details);
       ((ObjectNode) member)
           .put("holdsVip", memberDetails.holdsVip())
           .put("lastContactMs", toMillisOrNull(memberDetails.sinceLastContact()))
@@ -139,7 +139,7 @@ public final class StatusPageData {
    * Returns a member's details, or empty details if the member was removed after the status was
    * read.
    */
-  private static MemberDetails detailsOf(String name, List<MemberDetails> details) {
+  private static MemberDetails findMemberDetails(String name, List<MemberDetails> details) {
     return details.stream()
         .filter(each -> each.name().equals(name))
         .findFirst()
@@ -174,7 +174,7 @@ public final class StatusPageData {
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();
     Duration sinceLastContact =
-        member.reachable() ? null : detailsOf(member.name(), details).sinceLastContact();
+        member.reachable() ? null : findMemberDetails(member.name(), details).sinceLastContact();
     return Math.max(
         lag == null ? -1 : lag, sinceLastContact == null ? -1 : sinceLastContact.toMillis());
   }
@@ -184,7 +184,7 @@ public final class StatusPageData {
    * cause have the same number in their {@code group} field. The root cause comes first in each
    * group.
    */
-  private static ArrayNode warnings(NodeStatus status) {
+  private static ArrayNode redactedWarningsToJson(NodeStatus status) {
     ArrayNode warnings = JsonNodeFactory.instance.arrayNode();
     List<List<Warning>> groups = WarningGroups.groupByCause(status.warnings());
     for (int group = 0; group < groups.size(); group++) {
@@ -270,7 +270,7 @@ public final class StatusPageData {
                         });
               }
             });
-    for (ObjectNode row : backendRows()) {
+    for (ObjectNode row : cachedSessionCountsPerBackend()) {
       all.merge(
           List.of(
               row.path("kind").asText(),
@@ -283,7 +283,7 @@ public final class StatusPageData {
     return all;
   }
 
-  private synchronized List<ObjectNode> backendRows() {
+  private synchronized List<ObjectNode> cachedSessionCountsPerBackend() {
     long begin = System.nanoTime();
     if (begin - countAgainNanos >= 0) {
       counted = backends.currentCounts();

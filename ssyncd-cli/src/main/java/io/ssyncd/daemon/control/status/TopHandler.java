@@ -69,7 +69,7 @@ public final class TopHandler implements ControlHandler {
                     .put("kind", scope.kind().word())
                     .put("scope", scope.name())
                     .put("records", count));
-    BackendSessionCounter.BackendRows counts = backends.currentCounts();
+    BackendSessionCounter.SessionCountsPerBackend counts = backends.currentCounts();
     ArrayNode rows = document.putArray("backends");
     counts.rows().forEach(rows::add);
     document.put("moreBackends", counts.more());

@@ -149,7 +149,7 @@ class ControlClientCredentialsTest {
 
   /** A viewer with the full state digest could use it to verify guesses of secret session keys. */
   @Test
-  void digestIsMaskedForViewersWhenSessionKeysAreSecret() throws Exception {
+  void readOnlyUserSeesMaskedStateDigestWhenSessionKeysAreSecret() throws Exception {
     List<String> request = List.of("{\"verb\":\"status\"}");
     Process viewer = CLIENT_PROCESSES.get(GROUPS.size());
     passwords = false;

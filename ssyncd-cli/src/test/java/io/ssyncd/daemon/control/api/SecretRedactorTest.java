@@ -41,7 +41,7 @@ class SecretRedactorTest {
   }
 
   @Test
-  void secretsRoleCanRevealKeys() throws Exception {
+  void userWithSecretsRoleCanRevealSessionKeys() throws Exception {
     SecretRedactor mask =
         SecretRedactor.forRequest(
             SecretRedactorTest::secret,
@@ -52,7 +52,7 @@ class SecretRedactorTest {
   }
 
   @Test
-  void ordinarySocketGroupMemberCannotRevealSecretKeys() {
+  void userWithoutSecretsRoleCannotRevealSessionKeys() {
     assertThatThrownBy(
             () ->
                 SecretRedactor.forRequest(

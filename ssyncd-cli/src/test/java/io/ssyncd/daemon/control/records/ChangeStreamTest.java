@@ -127,7 +127,7 @@ public class ChangeStreamTest {
   }
 
   @Test
-  void reportsSkippedSecretKeysOnlyOnce() {
+  void notifiesClientOnceThatSearchSkippedSecretSessionKeys() {
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("who", "client");
     ChangeStream guessing =

@@ -74,7 +74,7 @@ class RecordDisplayOrderTest {
 
     assertThat(RecordDisplayOrder.sortForDisplay(all, masked))
         .containsExactlyInAnyOrderElementsOf(all)
-        .map(record -> masked.unredactedJson().keyAlias(record.key()))
+        .map(record -> masked.nonRedactingConverter().keyAlias(record.key()))
         .isSorted();
   }
 

@@ -40,7 +40,7 @@ class SearchTermTest {
   }
 
   @Test
-  void secretKeyMatchesOnlyByHashedNameAndSkipIsReported() {
+  void findsSecretSessionKeyByItsHashButNotByPlainText() {
     HttpKey secret = http(text("YWxpY2U6c2VjcmV0"));
     for (String guess : new String[] {"YWxpY2U6c2VjcmV0", "bm9ib2R5Om5vbmU="}) {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);

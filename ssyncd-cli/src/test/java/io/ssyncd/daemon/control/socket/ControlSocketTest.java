@@ -143,7 +143,7 @@ class ControlSocketTest {
   private static void watch(ObjectNode request, ControlResponse reply) throws IOException {
     if (request.has("verb")) {
       CountDownLatch end = new CountDownLatch(1);
-      reply.markLongLived(end::countDown);
+      reply.markAsEvictableStream(end::countDown);
       reply.sendItem(request);
       reply.flush();
       try {

@@ -40,7 +40,7 @@ class BackendSessionCounterTest {
     batch(session("f1", "a", 0), session("f1", "b", 1), session("f1", "c", 1));
     batch(session("f2", "a", 0));
 
-    BackendSessionCounter.BackendRows now = counts.currentCounts();
+    BackendSessionCounter.SessionCountsPerBackend now = counts.currentCounts();
 
     assertThat(now.more()).isZero();
     assertThat(now.rows())
@@ -59,7 +59,7 @@ class BackendSessionCounterTest {
   }
 
   @Test
-  void mergesSessionsStoredByLabelAndByPositionIntoOneBackendRow() {
+  void countsSessionsInOneRowWhenBackendIsIdentifiedByLabelAndByIndex() {
     batch(
         new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.WEB, "a", 1)),
         new Mutation.Put(FakeLocalRecordView.sessionByPosition(0, "b", 1)),

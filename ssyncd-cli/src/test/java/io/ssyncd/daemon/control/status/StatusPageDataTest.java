@@ -70,7 +70,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void showsHealthAndWarningsButNoDigestOrClientAddress() {
+  void pageShowsHealthAndWarningsButOmitsStateDigestAndClientAddresses() {
     ObjectNode overview =
         StatusPageData.toPublicJson(
             status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
@@ -99,7 +99,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void preservedDatasetCopyDoesNotDegradeHealth() {
+  void staysHealthyWhenDivergedDatasetCopyIsKept() {
     assertThat(
             StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
         .isEqualTo(ExitCode.OK);
@@ -108,7 +108,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void redactsTextOfSensitiveAndUnknownWarningsBasedOnWarningCode() {
+  void redactsWarningTextWhenCodeIsSensitiveOrUnknown() {
     Map<String, String> fields = Map.of("member", "lb1", "subject", "nft", "example", CLIENT);
     for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
       for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
@@ -123,7 +123,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void ordersWarningsByGroupWithTheCauseFirst() {
+  void listsRootCauseFirstAmongRelatedWarnings() {
     Map<String, String> nft = Map.of("member", "lb1", "subject", "nft");
     ObjectNode overview =
         StatusPageData.toPublicJson(
@@ -154,7 +154,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void recordTotalsPerKindIncludeTablesBeyondDisplayLimit() {
+  void recordTotalsIncludeTablesThatPageDoesNotList() {
     SortedMap<Scope, Integer> records = new TreeMap<>();
     records.put(Scope.farm("shop"), 30);
     records.put(new Scope(Kind.NFT, "inet shop clients4"), 60);
@@ -171,10 +171,10 @@ class StatusPageDataTest {
   }
 
   @Test
-  void addsVipContactReleaseAndUptimeToMemberWithMatchingName() {
+  void addsVipFlagLastContactVersionAndUptimeToEachMember() {
     ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
-    StatusPageData.addDetails(
+    StatusPageData.addMemberDetails(
         overview,
         List.of(
             new MemberDetails("lb0", false, null, null, null),
@@ -191,7 +191,7 @@ class StatusPageDataTest {
   void reportsMissingDetailsAsNull() {
     ObjectNode overview = StatusPageData.toPublicJson(status(new TreeMap<>()));
 
-    StatusPageData.addDetails(overview, List.of());
+    StatusPageData.addMemberDetails(overview, List.of());
 
     assertThat(List.of("lastContactMs", "release", "uptimeMs"))
         .allMatch(field -> overview.at("/members/0/" + field).isNull());

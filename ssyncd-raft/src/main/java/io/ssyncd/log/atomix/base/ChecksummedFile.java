@@ -59,7 +59,7 @@ public final class ChecksummedFile {
       return null;
     } catch (IOException e) {
       throw new UncheckedIOException(
-          e.getMessage() + ". " + RejoinInstructions.forDirectory(directory), e);
+          e.getMessage() + ". " + RejoinInstructions.formatForLogDirectory(directory), e);
     }
   }
 
@@ -69,7 +69,7 @@ public final class ChecksummedFile {
     ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
     all.putInt(checksum(content)).put(content);
     try {
-      AtomicFile.replace(file, tempFile, all.array(), AtomicFile.Sync.CONTENT);
+      AtomicFile.replace(file, tempFile, all.array(), AtomicFile.FsyncMode.CONTENT);
     } catch (IOException e) {
       throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
     }

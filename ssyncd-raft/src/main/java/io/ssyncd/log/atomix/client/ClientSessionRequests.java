@@ -10,7 +10,7 @@ import io.atomix.protocols.raft.protocol.CommandRequest;
 import io.atomix.protocols.raft.protocol.KeepAliveRequest;
 import io.atomix.protocols.raft.protocol.OpenSessionRequest;
 import io.atomix.protocols.raft.protocol.RaftResponse;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import java.time.Duration;
@@ -27,13 +27,16 @@ import java.util.function.Function;
 public final class ClientSessionRequests {
   private static final byte[] NONE = new byte[0];
 
-  private final LocalServer server;
+  private final LocalRaftRequestHandlers server;
   private final MemberId member;
   private final StateMachineServiceType type;
   private final long timeoutMillis;
 
   public ClientSessionRequests(
-      LocalServer server, MemberId member, StateMachineServiceType type, Duration sessionTimeout) {
+      LocalRaftRequestHandlers server,
+      MemberId member,
+      StateMachineServiceType type,
+      Duration sessionTimeout) {
     this.server = server;
     this.member = member;
     this.type = type;
@@ -65,7 +68,7 @@ public final class ClientSessionRequests {
    *
    * @param done the sequence number of the last completed command
    */
-  CompletableFuture<ProposalResponse> keepAlive(long clientSessionId, long done) {
+  CompletableFuture<ProposalResponse> sendKeepAlive(long clientSessionId, long done) {
     KeepAliveRequest request =
         KeepAliveRequest.builder()
             .withSessionIds(new long[] {clientSessionId})

@@ -90,7 +90,7 @@ public final class ProposalPipeline {
   public void start() {
     var unused =
         thread.scheduleWithFixedDelay(
-            this::checkTimeoutsAndSendNext,
+            this::checkTimeoutsAndSendNextRequest,
             TICK_INTERVAL.toMillis(),
             TICK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
@@ -149,7 +149,7 @@ public final class ProposalPipeline {
     }
   }
 
-  private void checkTimeoutsAndSendNext() {
+  private void checkTimeoutsAndSendNextRequest() {
     try {
       long now = System.nanoTime();
       queue
@@ -199,12 +199,12 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      markInFlightAndHandleResponse(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
+      trackInFlightRequest(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      markInFlightAndHandleResponse(RequestType.OPEN, requests.openSession());
+      trackInFlightRequest(RequestType.OPEN, requests.openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
-      markInFlightAndHandleResponse(
-          RequestType.KEEP_ALIVE, requests.keepAlive(clientSessionId, lastCompletedSequence));
+      trackInFlightRequest(
+          RequestType.KEEP_ALIVE, requests.sendKeepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
     }
@@ -219,7 +219,7 @@ public final class ProposalPipeline {
       if (operation.attempts++ > 0) {
         counters.retried.increment();
       }
-      markInFlightAndHandleResponse(
+      trackInFlightRequest(
           RequestType.COMMAND,
           requests.sendCommand(
               clientSessionId,
@@ -229,7 +229,7 @@ public final class ProposalPipeline {
     }
   }
 
-  private void markInFlightAndHandleResponse(
+  private void trackInFlightRequest(
       RequestType requestType, CompletableFuture<ProposalResponse> response) {
     long sentAttemptId = ++attemptId;
     inFlight = true;

@@ -39,7 +39,7 @@ public final class FieldReader {
   }
 
   public int readU8() {
-    return requireRemaining(1).get() & 0xff;
+    return requireRemainingBytes(1).get() & 0xff;
   }
 
   public boolean readBoolean() {
@@ -47,11 +47,11 @@ public final class FieldReader {
   }
 
   public int readU16() {
-    return requireRemaining(Short.BYTES).getShort() & 0xffff;
+    return requireRemainingBytes(Short.BYTES).getShort() & 0xffff;
   }
 
   public long readI64() {
-    return requireRemaining(Long.BYTES).getLong();
+    return requireRemainingBytes(Long.BYTES).getLong();
   }
 
   /** Reads a one-byte ordinal, and returns the array element at that position. */
@@ -68,7 +68,7 @@ public final class FieldReader {
   }
 
   byte[] readBytes(int length) {
-    ByteBuffer next = requireRemaining(length);
+    ByteBuffer next = requireRemainingBytes(length);
     byte[] bytes = new byte[length];
     next.get(bytes);
     return bytes;
@@ -110,7 +110,7 @@ public final class FieldReader {
     }
   }
 
-  private ByteBuffer requireRemaining(int length) {
+  private ByteBuffer requireRemainingBytes(int length) {
     if (length > buffer.remaining()) {
       throw malformedException("is truncated after " + buffer.limit() + " bytes");
     }

@@ -18,7 +18,7 @@ public final class WireFormat implements Serializer {
 
   private final Namespace types =
       Namespace.builder()
-          .register(RaftTypes.PROTOCOL)
+          .register(RaftKryoRegistrations.PROTOCOL)
           .nextId(FIRST_OWN_ID)
           .register(TransferRequest.class)
           .register(TransferResponse.class)

@@ -71,28 +71,28 @@ public final class AckLedger implements AutoCloseable {
    * @param durably whether the log is synced up to that index, in which case this file is synced
    *     too
    */
-  public synchronized void raiseIndex(long toTerm, long toIndex, boolean durably)
+  public synchronized void raiseAcknowledgedIndex(long toTerm, long toIndex, boolean durably)
       throws IOException {
     if (toIndex > index || (durably && !durable && toIndex == index)) {
       write(
           toTerm,
           toIndex,
           durably,
-          durably ? SlotFile.Durability.SYNCED : SlotFile.Durability.BUFFERED);
+          durably ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
     }
   }
 
   /**
    * Lowers the acknowledged index and syncs it to disk. Must be called before the log is truncated.
    */
-  public synchronized void lowerIndex(long toIndex) throws IOException {
+  public synchronized void lowerAcknowledgedIndex(long toIndex) throws IOException {
     if (toIndex < index) {
-      write(term, toIndex, durable, SlotFile.Durability.SYNCED);
+      write(term, toIndex, durable, SlotFile.SlotSyncPolicy.SYNCED);
     }
   }
 
   private void write(
-      long newTerm, long newIndex, boolean newDurable, SlotFile.Durability durability)
+      long newTerm, long newIndex, boolean newDurable, SlotFile.SlotSyncPolicy durability)
       throws IOException {
     file.write(encode(newTerm, newIndex, newDurable), durability);
     term = newTerm;

@@ -44,7 +44,7 @@ public final class CompactedSegments {
     Path previousSegment = null;
     // Rename the oldest segment first, so that the remaining segments never have a gap.
     for (Path file : SegmentFiles.list(directory, prefix).values()) {
-      if (previousSegment != null && firstIndex(file) <= index) {
+      if (previousSegment != null && readFirstLogIndex(file) <= index) {
         renamed.add(
             Files.move(
                 previousSegment,
@@ -64,7 +64,7 @@ public final class CompactedSegments {
     }
   }
 
-  private static long firstIndex(Path file) throws IOException {
+  private static long readFirstLogIndex(Path file) throws IOException {
     ByteBuffer index = ByteBuffer.allocate(Long.BYTES);
     try (FileChannel in = FileChannel.open(file, StandardOpenOption.READ)) {
       if (in.read(index, FIRST_INDEX_OFFSET) < Long.BYTES) {

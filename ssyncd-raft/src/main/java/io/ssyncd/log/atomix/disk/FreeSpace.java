@@ -16,7 +16,7 @@ public record FreeSpace(Path directory, long minFreeBytes) {
   private static final long MIB = 1024 * 1024;
 
   /** The level of free disk space relative to the required minimum. */
-  public enum State {
+  public enum FreeSpaceLevel {
     ENOUGH,
     /** The free space is below twice the minimum, which raises a warning. */
     LOW,
@@ -29,7 +29,7 @@ public record FreeSpace(Path directory, long minFreeBytes) {
    *
    * @param bytes the free space available to this user
    */
-  public record Measurement(State state, long bytes) {}
+  public record Measurement(FreeSpaceLevel state, long bytes) {}
 
   /** Queries the free space. The call may be slow on a network file system. */
   public Measurement measure() throws IOException {
@@ -39,14 +39,14 @@ public record FreeSpace(Path directory, long minFreeBytes) {
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());
     }
-    return new Measurement(classify(bytes), bytes);
+    return new Measurement(classifyFreeBytes(bytes), bytes);
   }
 
-  private State classify(long bytes) {
+  private FreeSpaceLevel classifyFreeBytes(long bytes) {
     if (bytes < minFreeBytes) {
-      return State.BELOW_MINIMUM;
+      return FreeSpaceLevel.BELOW_MINIMUM;
     }
-    return bytes / 2 < minFreeBytes ? State.LOW : State.ENOUGH;
+    return bytes / 2 < minFreeBytes ? FreeSpaceLevel.LOW : FreeSpaceLevel.ENOUGH;
   }
 
   /** Describes the free space and the required minimum for an operator. */

@@ -76,7 +76,7 @@ public final class SegmentPreallocator implements AutoCloseable {
     SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
     openSegment(newest.getKey(), newest.getValue(), found.endOffset());
     long staleDataEnd = findEndOfStaleData(newest.getValue(), found.endOffset());
-    zeroUpTo(staleDataEnd);
+    writeZerosUpToOffset(staleDataEnd);
     return staleDataEnd > found.endOffset();
   }
 
@@ -124,14 +124,14 @@ public final class SegmentPreallocator implements AutoCloseable {
    * Ensures that enough zeroed space is allocated for an entry of the maximum size and the end
    * marker after it.
    */
-  public void preallocateNextEntry() throws IOException {
+  public void preallocateSpaceForNextEntry() throws IOException {
     long needed = position + 2L * SegmentFile.ENTRY_HEADER_BYTES + maxEntryBytes;
     if (Math.min(needed, segmentBytes) > zeroedTo) {
-      zeroUpTo(Math.min(position + AHEAD_BYTES, segmentBytes));
+      writeZerosUpToOffset(Math.min(position + AHEAD_BYTES, segmentBytes));
     }
   }
 
-  private void zeroUpTo(long to) throws IOException {
+  private void writeZerosUpToOffset(long to) throws IOException {
     FileChannel openChannel = channel;
     if (openChannel == null) {
       throw new IOException("the Raft log in " + directory + " is closed");

@@ -68,7 +68,7 @@ public final class SlotFile implements AutoCloseable {
             file
                 + " is damaged: both copies of its contents are unreadable. This member cannot"
                 + " start without the record of its votes and acknowledgements. "
-                + RejoinInstructions.forDirectory(directoryOf(file)));
+                + RejoinInstructions.formatForLogDirectory(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
     } catch (IOException e) {
@@ -84,7 +84,7 @@ public final class SlotFile implements AutoCloseable {
     Path next = file.resolveSibling(file.getFileName() + ".next");
     ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
     bytes.put(encode(1, first));
-    AtomicFile.replace(file, next, bytes.array(), AtomicFile.Sync.CONTENT_AND_DIRECTORY);
+    AtomicFile.replace(file, next, bytes.array(), AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
   }
 
   private static Path directoryOf(Path file) {
@@ -172,10 +172,10 @@ public final class SlotFile implements AutoCloseable {
    * @throws IOException if the write fails, in which case the file may hold either the old or the
    *     new value
    */
-  void write(byte[] next, Durability durability) throws IOException {
+  void write(byte[] next, SlotSyncPolicy durability) throws IOException {
     long number = sequence + 1;
     writeFully(channel, encode(number, next), number % 2 == 0 ? SLOT_BYTES : 0);
-    if (durability == Durability.SYNCED) {
+    if (durability == SlotSyncPolicy.SYNCED) {
       channel.force(false);
     }
     sequence = number;
@@ -188,7 +188,7 @@ public final class SlotFile implements AutoCloseable {
   }
 
   /** Specifies whether {@link #write} syncs the value to disk before it returns. */
-  enum Durability {
+  enum SlotSyncPolicy {
     /**
      * The write returns after the value is synced to disk, so the value survives a power failure.
      */

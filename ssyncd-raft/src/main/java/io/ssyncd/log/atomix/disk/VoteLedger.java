@@ -71,8 +71,8 @@ public final class VoteLedger implements AutoCloseable {
       return false;
     }
     byte[] record = encode(inTerm, forCandidate);
-    file.write(record, SlotFile.Durability.SYNCED);
-    file.write(record, SlotFile.Durability.SYNCED);
+    file.write(record, SlotFile.SlotSyncPolicy.SYNCED);
+    file.write(record, SlotFile.SlotSyncPolicy.SYNCED);
     term = inTerm;
     candidate = forCandidate;
     return true;

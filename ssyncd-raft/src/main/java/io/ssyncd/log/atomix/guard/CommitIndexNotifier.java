@@ -54,7 +54,7 @@ public final class CommitIndexNotifier {
   }
 
   /** Records the commit index of an append request that is being sent to a member. */
-  void recordSent(MemberId member, long commitIndex) {
+  void recordSentCommitIndex(MemberId member, long commitIndex) {
     sentCommitIndexes.put(member, commitIndex);
   }
 

@@ -77,7 +77,7 @@ public final class ConfigurationTracker {
     return new Configuration(0, 0, now.toEpochMilli(), members);
   }
 
-  public void adopt(Configuration configuration) {
+  public void adoptConfiguration(Configuration configuration) {
     context.getCluster().configure(configuration);
     persistConfiguration();
   }
@@ -104,7 +104,7 @@ public final class ConfigurationTracker {
     } catch (IllegalAccessException e) {
       throw new IllegalStateException(e);
     }
-    adopt(
+    adoptConfiguration(
         new Configuration(request.index(), request.term(), request.timestamp(), request.members()));
   }
 
@@ -114,7 +114,8 @@ public final class ConfigurationTracker {
     for (RaftLogEntry entry : request.entries()) {
       index++;
       if (entry instanceof ConfigurationEntry change) {
-        adopt(new Configuration(index, change.term(), change.timestamp(), change.members()));
+        adoptConfiguration(
+            new Configuration(index, change.term(), change.timestamp(), change.members()));
       }
     }
   }
@@ -145,7 +146,7 @@ public final class ConfigurationTracker {
    * Atomix does not detect. The loss shows when the follower reports a last log index below the
    * index of the snapshot that it received earlier.
    */
-  void resendSnapshotIfLost(MemberId member, long lastIndex) {
+  void resendSnapshotIfFollowerLostIt(MemberId member, long lastIndex) {
     RaftMemberContext state = context.getCluster().getMemberState(member);
     if (state != null && lastIndex < state.getSnapshotIndex()) {
       state.setSnapshotIndex(0);

@@ -33,7 +33,7 @@ public final class ElectionEligibility {
   private final LogGapGuard gapGuard;
   private final LogPrefixGuard prefixGuard;
   private final StaleResponseFilter staleResponses;
-  private final TransferCatchUp transferCatchUp;
+  private final SuccessorCatchUpWaiter transferCatchUp;
   private final LeaderAppenderAccess appends;
   private final CommitIndexNotifier commitNotifier;
   private final LeaderStickiness stickiness;
@@ -58,7 +58,7 @@ public final class ElectionEligibility {
     this.gapGuard = new LogGapGuard(context);
     this.prefixGuard = new LogPrefixGuard(context);
     this.staleResponses = new StaleResponseFilter(context);
-    this.transferCatchUp = new TransferCatchUp(context);
+    this.transferCatchUp = new SuccessorCatchUpWaiter(context);
     this.appends = new LeaderAppenderAccess(context);
     this.commitNotifier = commitNotifier;
     this.stickiness = new LeaderStickiness(context, lastContact);
@@ -80,7 +80,7 @@ public final class ElectionEligibility {
     return staleResponses;
   }
 
-  TransferCatchUp transferCatchUp() {
+  SuccessorCatchUpWaiter transferCatchUp() {
     return transferCatchUp;
   }
 
@@ -121,8 +121,8 @@ public final class ElectionEligibility {
    * Completes with a response that rejects a pre-vote if this member recently heard from its
    * leader, or with an empty result if Atomix should decide on the pre-vote.
    */
-  CompletableFuture<Optional<PollResponse>> preVoteRejection() {
-    return callOnRaftThread(stickiness::preVoteRejection);
+  CompletableFuture<Optional<PollResponse>> rejectPreVoteIfLeaderIsAlive() {
+    return callOnRaftThread(stickiness::rejectPreVoteIfLeaderIsAlive);
   }
 
   public CompletableFuture<Boolean> mayVoteFor(LastEntry candidate) {
@@ -170,7 +170,7 @@ public final class ElectionEligibility {
    * <p>Atomix omits this step for configure and snapshot requests, so a former leader would adopt
    * the newer term and keep acting as a leader.
    */
-  CompletableFuture<Boolean> checkLeaderTermAndStepDown(long term) {
+  CompletableFuture<Boolean> stepDownUnlessLeaderTermIsStale(long term) {
     return callOnRaftThread(
         () -> {
           if (term < context.getTerm()) {
@@ -205,7 +205,7 @@ public final class ElectionEligibility {
     }
     return callOnRaftThread(
         () -> {
-          configurations.resendSnapshotIfLost(member, response.lastLogIndex());
+          configurations.resendSnapshotIfFollowerLostIt(member, response.lastLogIndex());
           return response;
         });
   }

@@ -31,9 +31,9 @@ import io.atomix.protocols.raft.protocol.TransferResponse;
 import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.codec.LastEntry;
-import io.ssyncd.log.atomix.server.Reconfiguration;
+import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import java.util.concurrent.CompletableFuture;
@@ -49,7 +49,7 @@ import org.slf4j.LoggerFactory;
  *   <li>It blocks votes, joins and leadership transfers for which a member is not eligible.
  *   <li>It prevents gaps in a follower's log, through {@link LogGapGuard}.
  *   <li>It records the last contact with each member.
- *   <li>It registers the server's request handlers with {@link LocalServer}.
+ *   <li>It registers the server's request handlers with {@link LocalRaftRequestHandlers}.
  * </ul>
  *
  * <p>It also ensures that an entry counts towards a quorum only once it is on disk (Raft paper,
@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
 public final class GuardedProtocol extends ForwardingServerProtocol {
   /**
    * The error message with which Atomix's own membership change requests from other hosts are
-   * rejected. Only ssyncd's {@link Reconfiguration} may change the Raft configuration.
+   * rejected. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
    */
   private static final String MEMBERSHIP_CHANGE_REFUSAL =
       "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
@@ -68,14 +68,14 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   private static final Logger log = LoggerFactory.getLogger(GuardedProtocol.class);
 
-  private final LocalServer local;
+  private final LocalRaftRequestHandlers local;
   private final LastContactTracker lastContact;
   private final LogSyncer syncer;
   private volatile @Nullable ElectionEligibility eligibility;
 
   public GuardedProtocol(
       RaftServerProtocol delegate,
-      LocalServer local,
+      LocalRaftRequestHandlers local,
       LastContactTracker lastContact,
       LogSyncer syncer) {
     super(delegate);
@@ -98,7 +98,9 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
-    eligibilityChecksOrThrow().commitNotifier().recordSent(member, request.commitIndex());
+    requireElectionEligibility()
+        .commitNotifier()
+        .recordSentCommitIndex(member, request.commitIndex());
     CompletableFuture<Void> syncCompleted = syncer.whenSynced();
     CompletableFuture<AppendResponse> responseFuture =
         super.append(member, request)
@@ -113,38 +115,38 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                   }
                 })
             .thenCompose(
-                raftResponse -> eligibilityChecksOrThrow().onAppendResponse(member, raftResponse))
+                raftResponse -> requireElectionEligibility().onAppendResponse(member, raftResponse))
             .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
-    return eligibilityChecksOrThrow().staleResponseFilter().dropIfStale(member, responseFuture);
+    return requireElectionEligibility().staleResponseFilter().dropIfStale(member, responseFuture);
   }
 
   /**
    * Sends an append request whose response Atomix never sees. The response cannot affect commits,
    * so no sync is needed.
    */
-  public CompletableFuture<AppendResponse> sendUntrackedAppend(
+  public CompletableFuture<AppendResponse> sendAppendBypassingAtomix(
       MemberId member, AppendRequest request) {
     return super.append(member, request);
   }
 
   @Override
   public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
-    eligibilityChecksOrThrow().configurationTracker().persistConfiguration();
-    return eligibilityChecksOrThrow()
+    requireElectionEligibility().configurationTracker().persistConfiguration();
+    return requireElectionEligibility()
         .staleResponseFilter()
         .dropIfStale(member, super.configure(member, request));
   }
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return eligibilityChecksOrThrow().mayStandForElection()
+    return requireElectionEligibility().mayStandForElection()
         ? super.poll(member, request)
         : failBlockedRequest();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
-    return eligibilityChecksOrThrow().mayStandForElection()
+    return requireElectionEligibility().mayStandForElection()
         ? super.vote(member, request)
         : failBlockedRequest();
   }
@@ -157,7 +159,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 + " committed log entries"));
   }
 
-  private ElectionEligibility eligibilityChecksOrThrow() {
+  private ElectionEligibility requireElectionEligibility() {
     ElectionEligibility currentEligibility = eligibility;
     if (currentEligibility == null) {
       throw new IllegalStateException("the Raft server is not running");
@@ -167,7 +169,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   @Override
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return eligibilityChecksOrThrow()
+    return requireElectionEligibility()
         .staleResponseFilter()
         .dropIfStale(
             member,
@@ -189,20 +191,20 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 handleAppend(request, handler)
                     .thenCompose(
                         raftResponse ->
-                            eligibilityChecksOrThrow()
+                            requireElectionEligibility()
                                 .adoptAppendedConfiguration(request, raftResponse))
                     .thenCompose(raftResponse -> syncBeforeResponding(request, raftResponse))));
   }
 
   private CompletableFuture<AppendResponse> handleAppend(
       AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    if (eligibilityChecksOrThrow().gapGuard().hasGapBefore(request)) {
+    if (requireElectionEligibility().gapGuard().hasGapBefore(request)) {
       return handler
           .apply(LogGapGuard.toEmptyHeartbeat(request))
           .thenApply(LogGapGuard::toEmptyLogRejection);
     }
     int entriesToSkip =
-        eligibilityChecksOrThrow().prefixGuard().countEntriesBeforeLogStart(request);
+        requireElectionEligibility().prefixGuard().countEntriesBeforeLogStart(request);
     return handler.apply(
         entriesToSkip == 0 ? request : LogPrefixGuard.dropLeadingEntries(request, entriesToSkip));
   }
@@ -227,8 +229,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerConfigureHandler(
         rejectUntilJoined(
             request ->
-                eligibilityChecksOrThrow()
-                    .checkLeaderTermAndStepDown(request.term())
+                requireElectionEligibility()
+                    .stepDownUnlessLeaderTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
                             termAccepted
@@ -236,7 +238,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                                     .apply(request)
                                     .thenCompose(
                                         raftResponse ->
-                                            eligibilityChecksOrThrow()
+                                            requireElectionEligibility()
                                                 .reconcileAndPersistConfiguration(
                                                     request, raftResponse))
                                 : failBlockedRequest())));
@@ -247,8 +249,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerPollHandler(
         rejectUntilJoined(
             request ->
-                eligibilityChecksOrThrow()
-                    .preVoteRejection()
+                requireElectionEligibility()
+                    .rejectPreVoteIfLeaderIsAlive()
                     .thenCompose(
                         rejection ->
                             rejection
@@ -258,7 +260,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
 
   private CompletableFuture<PollResponse> handlePreVote(
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
-    return eligibilityChecksOrThrow()
+    return requireElectionEligibility()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
         .thenCompose(allowed -> allowed ? handler.apply(request) : failBlockedRequest());
   }
@@ -268,7 +270,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerVoteHandler(
         rejectUntilJoined(
             request ->
-                eligibilityChecksOrThrow()
+                requireElectionEligibility()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
                         allowed -> allowed ? handler.apply(request) : failBlockedRequest())));
@@ -280,7 +282,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerTransferHandler(
         rejectUntilJoined(
             request ->
-                eligibilityChecksOrThrow()
+                requireElectionEligibility()
                     .transferCatchUp()
                     .awaitCatchUp(request.member())
                     .thenCompose(
@@ -311,8 +313,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
     super.registerInstallHandler(
         rejectUntilJoined(
             request ->
-                eligibilityChecksOrThrow()
-                    .checkLeaderTermAndStepDown(request.term())
+                requireElectionEligibility()
+                    .stepDownUnlessLeaderTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
                             termAccepted ? handler.apply(request) : failBlockedRequest())
@@ -391,7 +393,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   public void registerCommandHandler(
       Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
     Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
-        request -> handler.apply(request).thenCompose(this::syncIfSoleVoter);
+        request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter);
     local.command = guarded;
     super.registerCommandHandler(guarded);
   }
@@ -400,8 +402,8 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
    * Delays the response until the log is synced if this member is the only voter. A sole voter
    * commits without append responses, which normally trigger the sync.
    */
-  private CompletableFuture<CommandResponse> syncIfSoleVoter(CommandResponse raftResponse) {
-    if (!eligibilityChecksOrThrow().isSoleVoter()) {
+  private CompletableFuture<CommandResponse> awaitLogSyncIfSoleVoter(CommandResponse raftResponse) {
+    if (!requireElectionEligibility().isSoleVoter()) {
       return CompletableFuture.completedFuture(raftResponse);
     }
     return syncer.whenSynced().thenApply(synced -> raftResponse);

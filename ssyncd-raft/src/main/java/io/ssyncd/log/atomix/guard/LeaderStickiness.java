@@ -37,7 +37,7 @@ public final class LeaderStickiness {
    * the candidate. Without the subtraction, this follower would reject that candidate and delay the
    * failover.
    */
-  public static Duration contactWindow(Duration electionTimeout, Duration heartbeat) {
+  public static Duration preVoteRejectionPeriod(Duration electionTimeout, Duration heartbeat) {
     Duration window = electionTimeout.minus(heartbeat);
     Duration minWindow = electionTimeout.dividedBy(2);
     return window.compareTo(minWindow) < 0 ? minWindow : window;
@@ -47,9 +47,10 @@ public final class LeaderStickiness {
    * Returns a rejection for a pre-vote if the leader was recently in contact, or empty if Atomix
    * should decide.
    */
-  Optional<PollResponse> preVoteRejection() {
+  Optional<PollResponse> rejectPreVoteIfLeaderIsAlive() {
     RaftMember leader = context.getLeader();
-    Duration window = contactWindow(context.getElectionTimeout(), context.getHeartbeatInterval());
+    Duration window =
+        preVoteRejectionPeriod(context.getElectionTimeout(), context.getHeartbeatInterval());
     if (context.getRole() != RaftServer.Role.FOLLOWER
         || leader == null
         || !lastContact.hadContactWithin(leader.memberId().id(), window)) {

@@ -300,7 +300,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void dispatchRequest(ChannelHandlerContext context, String peer, TransportFrame frame) {
     TransportRequestHandler handler = handlers.get(frame.subject());
     if (handler == null) {
-      reply(context.channel(), peer, TransportFrame.noHandlerResponse(frame.id()));
+      sendResponse(context.channel(), peer, TransportFrame.noHandlerResponse(frame.id()));
       return;
     }
     CompletableFuture<byte[]> response;
@@ -315,7 +315,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     var unused =
         response.whenComplete(
             (bytes, error) ->
-                reply(
+                sendResponse(
                     context.channel(),
                     peer,
                     error == null
@@ -333,12 +333,12 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
   }
 
-  private void reply(Channel channel, String to, TransportFrame frame) {
+  private void sendResponse(Channel channel, String to, TransportFrame frame) {
     if (!partitionFilter.allowsMessage(identity.self(), to) || !channel.isActive()) {
       return;
     }
     if (frame.size() > TransportFrame.MAX_BYTES) {
-      reply(
+      sendResponse(
           channel,
           to,
           TransportFrame.errorResponse(

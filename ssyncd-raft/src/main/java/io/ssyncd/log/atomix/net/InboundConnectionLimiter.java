@@ -48,7 +48,7 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addWithEviction(channel, silent));
+    closeEvicted(addAndEvictIfFull(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
@@ -57,10 +57,10 @@ final class InboundConnectionLimiter {
   }
 
   private synchronized @Nullable Channel moveToHandshaking(Channel channel) {
-    return silent.remove(channel) ? addWithEviction(channel, handshaking) : null;
+    return silent.remove(channel) ? addAndEvictIfFull(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addWithEviction(Channel channel, List<Channel> stage) {
+  private synchronized @Nullable Channel addAndEvictIfFull(Channel channel, List<Channel> stage) {
     Channel evicted = null;
     if (stage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
       Map<String, Long> byAddress =

@@ -89,7 +89,7 @@ final class KeyExchange {
     return bytes;
   }
 
-  private static byte[] computeProof(
+  private static byte[] computeSharedKeyProof(
       SharedKey key, String label, HandshakeRequest hello, byte[] clientNonce, byte[] serverNonce) {
     return key.proof(
         SharedKey.part(label),
@@ -136,13 +136,14 @@ final class KeyExchange {
         return encodeMessage(
             allocator,
             PROOF,
-            computeProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
+            computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, ownNonce, receivedNonce));
       }
       requireMessageType(in, PROOF);
       byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
       peerAuthenticated =
           MessageDigest.isEqual(
-              receivedProof, computeProof(key, SERVER_PROOF_LABEL, hello, ownNonce, nonce));
+              receivedProof,
+              computeSharedKeyProof(key, SERVER_PROOF_LABEL, hello, ownNonce, nonce));
       return null;
     }
 
@@ -188,12 +189,15 @@ final class KeyExchange {
       requireMessageType(in, PROOF);
       byte[] receivedProof = readFinalField(in, SharedKey.PROOF_BYTES);
       return MessageDigest.isEqual(
-          receivedProof, computeProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));
+          receivedProof,
+          computeSharedKeyProof(key, CLIENT_PROOF_LABEL, hello, peerNonce, ownNonce));
     }
 
     ByteBuf encodeProof(ByteBufAllocator allocator) {
       return encodeMessage(
-          allocator, PROOF, computeProof(key, SERVER_PROOF_LABEL, hello, peerNonce, ownNonce));
+          allocator,
+          PROOF,
+          computeSharedKeyProof(key, SERVER_PROOF_LABEL, hello, peerNonce, ownNonce));
     }
   }
 }

@@ -8,17 +8,17 @@ import org.jspecify.annotations.Nullable;
  * changes. Thread-safe.
  */
 final class MemberAddressBook {
-  private volatile Map<String, TransportIdentity.Endpoint> members;
+  private volatile Map<String, TransportIdentity.MemberEndpoint> members;
 
-  MemberAddressBook(Map<String, TransportIdentity.Endpoint> members) {
+  MemberAddressBook(Map<String, TransportIdentity.MemberEndpoint> members) {
     this.members = Map.copyOf(members);
   }
 
-  Map<String, TransportIdentity.Endpoint> members() {
+  Map<String, TransportIdentity.MemberEndpoint> members() {
     return members;
   }
 
-  void replace(Map<String, TransportIdentity.Endpoint> newMembers) {
+  void replace(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
     members = Map.copyOf(newMembers);
   }
 
@@ -26,7 +26,7 @@ final class MemberAddressBook {
     return members.containsKey(member);
   }
 
-  TransportIdentity.@Nullable Endpoint addressOf(String member) {
+  TransportIdentity.@Nullable MemberEndpoint addressOf(String member) {
     return members.get(member);
   }
 }

@@ -158,7 +158,7 @@ final class OutboundConnection {
     }
     connecting = true;
     lastAttemptNanos = now;
-    attemptTlsGeneration = tlsGeneration();
+    attemptTlsGeneration = certificateReloadCount();
     try {
       resolver.execute(this::resolveAndConnect);
       return true;
@@ -173,7 +173,7 @@ final class OutboundConnection {
    * lookup may block for seconds.
    */
   private void resolveAndConnect() {
-    TransportIdentity.Endpoint endpoint = addressBook.addressOf(peerName);
+    TransportIdentity.MemberEndpoint endpoint = addressBook.addressOf(peerName);
     if (endpoint == null) {
       failPendingRequests(peerName + " is no longer a member");
       return;
@@ -211,7 +211,7 @@ final class OutboundConnection {
     }
   }
 
-  private long tlsGeneration() {
+  private long certificateReloadCount() {
     return tls == null ? 0 : tls.certificateReloadCount();
   }
 
@@ -220,7 +220,7 @@ final class OutboundConnection {
    * by address. Returns null for a wildcard address.
    */
   private @Nullable InetSocketAddress localBindAddress() throws UnknownHostException {
-    TransportIdentity.Endpoint ownEndpoint =
+    TransportIdentity.MemberEndpoint ownEndpoint =
         Objects.requireNonNull(identity.members().get(identity.self()));
     InetAddress address = InetAddress.getByName(ownEndpoint.host());
     return address.isAnyLocalAddress() ? null : new InetSocketAddress(address, 0);
@@ -313,7 +313,7 @@ final class OutboundConnection {
    * Returns whether the last connection attempt failed while the source address was a loopback
    * address and the peer was on another host. A loopback address cannot reach other hosts.
    */
-  boolean didConnectFailFromLoopbackAddress() {
+  boolean isBlockedByLoopbackSourceAddress() {
     return blockedByLoopback;
   }
 
@@ -336,7 +336,7 @@ final class OutboundConnection {
       if (unresponsive && ready) {
         dead = channel;
       } else if (ready
-          && channelTlsGeneration != tlsGeneration()
+          && channelTlsGeneration != certificateReloadCount()
           && now - lastAttemptNanos > RENEWAL_RETRY_NANOS) {
         tryStartConnect(now);
       }
@@ -450,7 +450,7 @@ final class OutboundConnection {
             loggedFailureReasons.size() < MAX_DISTINCT_WARNINGS && loggedFailureReasons.add(reason);
       }
       if (first) {
-        TransportIdentity.Endpoint endpoint = addressBook.addressOf(peerName);
+        TransportIdentity.MemberEndpoint endpoint = addressBook.addressOf(peerName);
         log.warn(
             "{} cannot connect to {} at {}: {}.",
             identity.self(),

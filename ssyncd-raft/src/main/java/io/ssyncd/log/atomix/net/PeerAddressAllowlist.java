@@ -89,7 +89,7 @@ final class PeerAddressAllowlist {
 
   private Map<String, Set<InetAddress>> resolveHosts(LookupMode resolve) {
     Map<String, Set<InetAddress>> found = new HashMap<>();
-    for (TransportIdentity.Endpoint member : addressBook.members().values()) {
+    for (TransportIdentity.MemberEndpoint member : addressBook.members().values()) {
       String host = member.host();
       Set<InetAddress> last = resolvedHosts.getOrDefault(host, Set.of());
       found.put(

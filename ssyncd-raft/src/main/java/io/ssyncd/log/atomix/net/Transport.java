@@ -147,8 +147,8 @@ public final class Transport {
    * Replaces the member list. Requests from and to non-members are rejected afterwards. The list
    * need not contain the local member.
    */
-  public synchronized void setMembers(Map<String, TransportIdentity.Endpoint> newMembers) {
-    Map<String, TransportIdentity.Endpoint> before = addressBook.members();
+  public synchronized void setMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
+    Map<String, TransportIdentity.MemberEndpoint> before = addressBook.members();
     addressBook.replace(newMembers);
     allowlist.refreshAddresses();
     for (String member : newMembers.keySet()) {
@@ -196,7 +196,7 @@ public final class Transport {
    * Returns the message of a peer that last rejected this host as a non-member, or null if no peer
    * did.
    */
-  public @Nullable String membershipRejection() {
+  public @Nullable String notAMemberRejectionMessage() {
     return rejections.describeFirstRejection();
   }
 
@@ -234,7 +234,7 @@ public final class Transport {
    * @throws IOException if the address cannot be bound; the transport is then stopped
    */
   public void start() throws IOException {
-    TransportIdentity.Endpoint ownEndpoint =
+    TransportIdentity.MemberEndpoint ownEndpoint =
         Objects.requireNonNull(identity.members().get(identity.self()));
     try {
       InetSocketAddress address =
@@ -400,8 +400,7 @@ public final class Transport {
   /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(tls == null ? List.of() : tls.warnings());
-    if (outgoing.values().stream()
-        .anyMatch(OutboundConnection::didConnectFailFromLoopbackAddress)) {
+    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopbackSourceAddress)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

@@ -9,7 +9,7 @@ import java.util.Map;
  * @param self this member's name, a key of {@code members}
  * @param members the addresses of all members, by name
  */
-public record TransportIdentity(String cluster, String self, Map<String, Endpoint> members) {
+public record TransportIdentity(String cluster, String self, Map<String, MemberEndpoint> members) {
   /** The maximum length of a cluster or member name in UTF-8 bytes. */
   public static final int MAX_NAME_BYTES = 255;
 
@@ -28,7 +28,7 @@ public record TransportIdentity(String cluster, String self, Map<String, Endpoin
    * @param host a host name or IP address
    * @param port the TCP port, from 1 to 65535
    */
-  public record Endpoint(String host, int port) {}
+  public record MemberEndpoint(String host, int port) {}
 
   private static void checkName(String nameType, String name) {
     int bytes = name.getBytes(java.nio.charset.StandardCharsets.UTF_8).length;

@@ -42,7 +42,7 @@ final class ClockSamples {
     // This is NTP's clock offset formula, rearranged so that no intermediate sum can overflow.
     long offset = received - sent - delay / 2;
     if (count > 0) {
-      int best = indexOfShortestDelay();
+      int best = indexOfSampleWithShortestRoundTrip();
       long deviation = Math.abs(offset - offsets[best]);
       if (deviation > (delay + delays[best]) / 2 + SLEW_TOLERANCE_MICROS) {
         count = 0;
@@ -63,13 +63,13 @@ final class ClockSamples {
     if (count == 0) {
       return null;
     }
-    int best = indexOfShortestDelay();
+    int best = indexOfSampleWithShortestRoundTrip();
     return new ClockOffset(
         Duration.ofNanos((offsets[best] - wallMinusMonotonicMicros) * 1000),
         Duration.ofNanos(delays[best] * 500));
   }
 
-  private int indexOfShortestDelay() {
+  private int indexOfSampleWithShortestRoundTrip() {
     int best = 0;
     for (int i = 1; i < Math.min(count, WINDOW); i++) {
       if (delays[i] < delays[best]) {

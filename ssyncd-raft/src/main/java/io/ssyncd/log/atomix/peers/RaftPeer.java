@@ -66,16 +66,16 @@ public final class RaftPeer {
    * Returns whether the peer responds to this member's probes, while the peer's own probes do not
    * arrive.
    */
-  synchronized boolean isInboundBlocked() {
-    return responses.worksWhileOppositeDirectionFails(requests, System.nanoTime());
+  synchronized boolean isOnlyInboundDirectionBlocked() {
+    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
   }
 
   /**
    * Returns whether the peer's probes arrive, while the peer does not respond to this member's
    * probes.
    */
-  public synchronized boolean isOutboundBlocked() {
-    return requests.worksWhileOppositeDirectionFails(responses, System.nanoTime());
+  public synchronized boolean isOnlyOutboundDirectionBlocked() {
+    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
   }
 
   /**

@@ -103,9 +103,9 @@ public final class RaftPeerProber {
    * Returns the sorted names of the members that this member can reach, but that cannot connect to
    * this member.
    */
-  public List<String> membersBlockedInbound() {
+  public List<String> membersUnableToReachThisMember() {
     return peers.values().stream()
-        .filter(RaftPeer::isInboundBlocked)
+        .filter(RaftPeer::isOnlyInboundDirectionBlocked)
         .map(peer -> peer.name)
         .sorted()
         .toList();

@@ -52,7 +52,7 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
       return this;
     }
     SortedMap<String, MemberAddress> next = new TreeMap<>(members);
-    if (change instanceof MemberListChange.Put put) {
+    if (change instanceof MemberListChange.AddOrUpdate put) {
       if (next.size() < LogConfig.MAX_MEMBERS || next.containsKey(put.name())) {
         next.put(put.name(), put.address());
       }

@@ -13,7 +13,7 @@ import java.util.SortedMap;
  */
 public sealed interface MemberListChange {
   /** Adds a member, or changes the address of an existing member. */
-  record Put(String name, MemberAddress address) implements MemberListChange {}
+  record AddOrUpdate(String name, MemberAddress address) implements MemberListChange {}
 
   /** Removes a member from the cluster. */
   record Remove(String name) implements MemberListChange {}
@@ -33,7 +33,7 @@ public sealed interface MemberListChange {
   /** Encodes this change as the payload of a log entry. */
   default byte[] encode() {
     FieldWriter to = new FieldWriter().writeU8(VERSION);
-    if (this instanceof Put put) {
+    if (this instanceof AddOrUpdate put) {
       to.writeU8(1).writeMember(put.name(), put.address());
     } else if (this instanceof Remove remove) {
       to.writeU8(2).writeName(remove.name());
@@ -54,7 +54,7 @@ public sealed interface MemberListChange {
     int code = from.readU8();
     MemberListChange change =
         switch (code) {
-          case 1 -> new Put(from.readName(), from.readAddress());
+          case 1 -> new AddOrUpdate(from.readName(), from.readAddress());
           case 2 -> new Remove(from.readName());
           case 3 -> new Initialize(from.readMembers());
           default ->

@@ -73,8 +73,8 @@ public final class LeadershipTakeover {
   private CompletableFuture<Void> becomeLeader(long deadlineNanos) {
     return awaitLeader(deadlineNanos)
         .thenComposeAsync(
-            known ->
-                known
+            leaderKnownInTime ->
+                leaderKnownInTime
                     ? requestTransfer(deadlineNanos)
                     : failWithLogUnavailable("no leader is known"),
             context.getThreadContext())
@@ -129,15 +129,17 @@ public final class LeadershipTakeover {
     // election's winner.
     context.transition(RaftServer.Role.CANDIDATE);
     return awaitLeader(deadlineNanos)
-        .thenComposeAsync(this::checkElectionResult, context.getThreadContext());
+        .thenComposeAsync(this::failUnlessElected, context.getThreadContext());
   }
 
-  private CompletableFuture<Void> checkElectionResult(boolean known) {
+  private CompletableFuture<Void> failUnlessElected(boolean leaderKnownInTime) {
     if (context.isLeader()) {
       return CompletableFuture.completedFuture(null);
     }
     return failWithLogUnavailable(
-        known ? "another member was elected" : "no leader was elected before the timeout");
+        leaderKnownInTime
+            ? "another member was elected"
+            : "no leader was elected before the timeout");
   }
 
   /** Completes with true as soon as a leader is known, or with false at the deadline. */

@@ -29,11 +29,11 @@ public record MemberChangeResult(Code code, String text) {
     ELSEWHERE
   }
 
-  public static MemberChangeResult refused(String text) {
+  public static MemberChangeResult ofInvalidChange(String text) {
     return new MemberChangeResult(Code.REFUSED, text);
   }
 
-  public static MemberChangeResult unavailable(String text) {
+  public static MemberChangeResult ofRetryableFailure(String text) {
     return new MemberChangeResult(Code.UNAVAILABLE, text);
   }
 

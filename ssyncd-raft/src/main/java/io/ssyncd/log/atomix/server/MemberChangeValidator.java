@@ -23,13 +23,13 @@ public final class MemberChangeValidator {
 
   private final LogConfig config;
   private final Membership membership;
-  private final Reconfiguration reconfiguration;
+  private final RaftConfigurationReconciler reconfiguration;
   private final LastContactTracker lastContact;
 
   public MemberChangeValidator(
       LogConfig config,
       Membership membership,
-      Reconfiguration reconfiguration,
+      RaftConfigurationReconciler reconfiguration,
       LastContactTracker lastContact) {
     this.config = config;
     this.membership = membership;
@@ -41,20 +41,21 @@ public final class MemberChangeValidator {
    * Returns the reason for rejecting a membership change, or null if the change may be proposed.
    */
   public @Nullable MemberChangeResult findRejection(MemberListChange change, boolean force) {
-    if (!reconfiguration.isLeaderUpToDate() || membership.memberList().index() == 0) {
+    if (!reconfiguration.isLeaderWithEarlierTermsApplied()
+        || membership.memberList().index() == 0) {
       return MemberChangeResult.notLeader(
           config.member()
               + " cannot change the membership, because it is not the leader or has only just been"
               + " elected");
     }
-    if (change instanceof MemberListChange.Put put) {
+    if (change instanceof MemberListChange.AddOrUpdate put) {
       MemberChangeResult rejection = validateAddition(put.name(), put.address());
       return rejection != null ? rejection : checkNoOtherChangePending(put.name());
     } else if (change instanceof MemberListChange.Remove remove) {
       MemberChangeResult rejection = checkNoOtherChangePending(remove.name());
       return rejection != null ? rejection : validateRemoval(remove.name(), force);
     }
-    return MemberChangeResult.refused("a membership change must add or remove a member");
+    return MemberChangeResult.ofInvalidChange("a membership change must add or remove a member");
   }
 
   /**
@@ -62,7 +63,7 @@ public final class MemberChangeValidator {
    */
   public boolean isApplied(MemberListChange change) {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
-    if (change instanceof MemberListChange.Put put) {
+    if (change instanceof MemberListChange.AddOrUpdate put) {
       return put.address().equals(membership.memberList().members().get(put.name()))
           && configured.containsKey(put.name());
     }
@@ -84,11 +85,11 @@ public final class MemberChangeValidator {
     for (String other : all) {
       RaftMember member = configured.get(other);
       if (!memberList.contains(other)) {
-        return MemberChangeResult.unavailable(
+        return MemberChangeResult.ofRetryableFailure(
             other + " is still being removed; retry when the removal is complete");
       }
       if (member == null || member.getType() != RaftMember.Type.ACTIVE) {
-        return MemberChangeResult.unavailable(
+        return MemberChangeResult.ofRetryableFailure(
             other
                 + " was added but does not vote yet; retry when it is running and has caught up, or"
                 + " remove it");
@@ -99,7 +100,7 @@ public final class MemberChangeValidator {
 
   private @Nullable MemberChangeResult validateAddition(String name, MemberAddress address) {
     if (!NAME.matcher(name).matches()) {
-      return MemberChangeResult.refused(
+      return MemberChangeResult.ofInvalidChange(
           name
               + " is not a valid member name; use up to 63 letters, digits, dots, hyphens and"
               + " underscores");
@@ -107,19 +108,19 @@ public final class MemberChangeValidator {
     SortedMap<String, MemberAddress> members = membership.memberList().members();
     for (Map.Entry<String, MemberAddress> other : members.entrySet()) {
       if (!other.getKey().equals(name) && other.getValue().text().equals(address.text())) {
-        return MemberChangeResult.refused(
+        return MemberChangeResult.ofInvalidChange(
             address.text() + " is already the address of " + other.getKey());
       }
     }
     MemberAddress known = members.get(name);
     if (known != null && known.witness() != address.witness()) {
-      return MemberChangeResult.refused(
+      return MemberChangeResult.ofInvalidChange(
           name
               + (known.witness() ? " is already a witness" : " is already a balancer")
               + "; to change its type, remove the member and add it again");
     }
     if (known == null && members.size() >= LogConfig.MAX_MEMBERS) {
-      return MemberChangeResult.refused(
+      return MemberChangeResult.ofInvalidChange(
           "the cluster already has "
               + members.size()
               + " members, and at most "
@@ -133,7 +134,7 @@ public final class MemberChangeValidator {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
     MemberList memberList = membership.memberList();
     if (!memberList.contains(name) && !configured.containsKey(name)) {
-      return MemberChangeResult.refused(
+      return MemberChangeResult.ofInvalidChange(
           name
               + " is not a member of this cluster; the members are "
               + memberList.members().keySet());
@@ -145,7 +146,7 @@ public final class MemberChangeValidator {
     remainingVoters.remove(name);
     remainingVoters.keySet().removeIf(other -> !isVoter(configured.get(other)));
     if (remainingVoters.values().stream().allMatch(MemberAddress::witness)) {
-      return MemberChangeResult.refused(
+      return MemberChangeResult.ofInvalidChange(
           name + " cannot be removed, because it is the last voter that is not a witness");
     }
     return force || !isVoter(configured.get(name))
@@ -167,7 +168,7 @@ public final class MemberChangeValidator {
     int reachableCount = remainingVoters.size() - unreachable.size();
     return reachableCount >= needed
         ? null
-        : MemberChangeResult.unavailable(
+        : MemberChangeResult.ofRetryableFailure(
             String.format(
                 "removing %s would leave the cluster without a quorum: %d of the remaining members"
                     + " %s must be reachable, but only %d can be reached; first repair or remove"

@@ -1,7 +1,7 @@
 /**
  * Connects the embedded Raft server to the network, and drives its joining, membership changes and
  * leadership takeover (Raft paper, section 6). Start with {@link RaftMessaging} and {@link
- * Reconfiguration}.
+ * RaftConfigurationReconciler}.
  */
 @NullMarked
 package io.ssyncd.log.atomix.server;

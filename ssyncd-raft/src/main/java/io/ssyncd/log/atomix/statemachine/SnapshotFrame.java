@@ -186,12 +186,12 @@ public final class SnapshotFrame {
 
     private boolean fillBuffer(int wanted) throws IOException {
       while (chunk.length - position < wanted && !ended) {
-        nextChunk();
+        readNextChunk();
       }
       return chunk.length - position >= wanted;
     }
 
-    private void nextChunk() throws IOException {
+    private void readNextChunk() throws IOException {
       requireRemaining(CHUNK_HEADER_BYTES);
       int length = from.readInt();
       int expected = from.readInt();
@@ -215,11 +215,11 @@ public final class SnapshotFrame {
       }
       total += length;
       if (length == 0) {
-        verifyTrailer();
+        verifyStoredTotalLength();
       }
     }
 
-    private void verifyTrailer() throws IOException {
+    private void verifyStoredTotalLength() throws IOException {
       ended = true;
       requireRemaining(Long.BYTES);
       long expected = from.readLong();

@@ -84,11 +84,12 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Handles Atomix's request for a snapshot. If {@link #captureDeferred} triggered the request, the
-   * state is only captured in memory, to be written later. Otherwise the state is written
-   * immediately, which happens when Atomix takes its own snapshot because the disk is almost full.
+   * Handles Atomix's request for a snapshot. If {@link #captureStateWithoutWriting} triggered the
+   * request, the state is only captured in memory, to be written later. Otherwise the state is
+   * written immediately, which happens when Atomix takes its own snapshot because the disk is
+   * almost full.
    */
-  void backup(BufferOutput<?> to) {
+  void writeOrCaptureSnapshot(BufferOutput<?> to) {
     halt.throwIfHalted();
     CapturedState now = new CapturedState();
     if (deferWriting) {
@@ -103,9 +104,9 @@ public final class StateMachineAdapter {
    * the snapshot file later.
    *
    * @param snapshot asks Atomix for a snapshot on the state machine's thread, which makes Atomix
-   *     call {@link #backup}
+   *     call {@link #writeOrCaptureSnapshot}
    */
-  public CapturedState captureDeferred(Runnable snapshot) {
+  public CapturedState captureStateWithoutWriting(Runnable snapshot) {
     deferWriting = true;
     try {
       snapshot.run();

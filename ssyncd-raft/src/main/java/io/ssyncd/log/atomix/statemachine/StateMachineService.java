@@ -46,7 +46,7 @@ public final class StateMachineService extends AbstractPrimitiveService<Object> 
 
   @Override
   public void backup(BackupOutput output) {
-    replica.backup(output);
+    replica.writeOrCaptureSnapshot(output);
   }
 
   @Override

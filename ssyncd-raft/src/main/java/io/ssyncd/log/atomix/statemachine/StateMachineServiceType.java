@@ -10,7 +10,7 @@ import io.atomix.primitive.service.ServiceConfig;
 import io.atomix.protocols.raft.protocol.OpenSessionRequest;
 import io.atomix.utils.serializer.Namespace;
 import io.atomix.utils.serializer.Serializer;
-import io.ssyncd.log.atomix.codec.RaftTypes;
+import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
 
   /** The serialised service configuration, which is empty. */
   public static final byte[] CONFIG =
-      Serializer.using(RaftTypes.CONFIGURATION).encode(new ServiceConfig());
+      Serializer.using(RaftKryoRegistrations.CONFIGURATION).encode(new ServiceConfig());
 
   private final StateMachineAdapter replica;
 
@@ -57,7 +57,7 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
 
   @Override
   public Namespace namespace() {
-    return RaftTypes.CONFIGURATION;
+    return RaftKryoRegistrations.CONFIGURATION;
   }
 
   @Override

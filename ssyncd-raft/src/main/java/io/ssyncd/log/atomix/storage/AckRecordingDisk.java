@@ -11,13 +11,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AckRecordingDisk implements LogSyncer.Disk {
   private final LogSyncer.@Nullable Disk disk;
-  private final LogEnd logEnd;
+  private final LogEndTracker logEnd;
   private final AckLedger acks;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
    */
-  public AckRecordingDisk(LogSyncer.@Nullable Disk disk, LogEnd logEnd, AckLedger acks) {
+  public AckRecordingDisk(LogSyncer.@Nullable Disk disk, LogEndTracker logEnd, AckLedger acks) {
     this.disk = disk;
     this.logEnd = logEnd;
     this.acks = acks;
@@ -25,18 +25,18 @@ public final class AckRecordingDisk implements LogSyncer.Disk {
 
   @Override
   public synchronized void sync() throws IOException {
-    LogEnd.Position position = logEnd.current();
+    LogEndTracker.Position position = logEnd.current();
     if (disk != null) {
       disk.sync();
     }
-    acks.raiseIndex(position.term(), position.index(), disk != null);
+    acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
   }
 
   /**
    * If fsync is disabled, stores the log's last index as the acknowledged index. That index is only
    * advisory, because the entries may not be on disk.
    */
-  public void recordIfSyncDisabled() throws IOException {
+  public void recordAcknowledgedIndexIfFsyncDisabled() throws IOException {
     if (disk == null) {
       sync();
     }
@@ -48,7 +48,7 @@ public final class AckRecordingDisk implements LogSyncer.Disk {
    */
   synchronized void beforeTruncation(long index) throws IOException {
     logEnd.truncateTo(index);
-    acks.lowerIndex(index);
+    acks.lowerAcknowledgedIndex(index);
     if (disk != null) {
       disk.beforeTruncation();
     }

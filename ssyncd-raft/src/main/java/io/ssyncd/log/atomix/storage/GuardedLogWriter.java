@@ -24,7 +24,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
   private final RaftLogReader reader;
   private final LongSupplier commitIndex;
   private final SegmentPreallocator preallocator;
-  private final LogEnd logEnd;
+  private final LogEndTracker logEnd;
   private final AckRecordingDisk ledger;
   private final LogSyncer syncer;
   private final LogCounters counters;
@@ -37,9 +37,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * @param ledger stores the acknowledged index, which is lowered before a truncation
    * @param syncer is notified of every write
    */
-  public record WriteCollaborators(
+  public record Dependencies(
       SegmentPreallocator preallocator,
-      LogEnd logEnd,
+      LogEndTracker logEnd,
       AckRecordingDisk ledger,
       LogSyncer syncer,
       LogCounters counters,
@@ -51,10 +51,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * @throws IOException if the end of the log cannot be determined
    */
   public GuardedLogWriter(
-      RaftLogWriter delegate,
-      RaftLogReader reader,
-      LongSupplier commitIndex,
-      WriteCollaborators guards)
+      RaftLogWriter delegate, RaftLogReader reader, LongSupplier commitIndex, Dependencies guards)
       throws IOException {
     super(null, null);
     this.delegate = delegate;
@@ -84,7 +81,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
 
   @Override
   public <T extends RaftLogEntry> Indexed<T> append(T entry) {
-    runOrHalt(preallocator::preallocateNextEntry);
+    runOrHalt(preallocator::preallocateSpaceForNextEntry);
     Indexed<T> appended;
     try {
       appended = delegate.append(entry);
@@ -119,7 +116,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
                 + index
                 + " because committed entries would be lost");
       }
-      prepareTruncation(index);
+      prepareForTruncation(index);
       delegate.truncate(index);
       runOrHalt(this::zeroSegmentTail);
     }
@@ -143,7 +140,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
     // Otherwise a crash before the next sync would look like a loss of acknowledged entries. Votes
     // remain safe, because candidates are also compared with the snapshot's index (Raft paper,
     // section 5.4.1).
-    prepareTruncation(0);
+    prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);
     logEnd.advanceTo(logEnd.current().term(), delegate.getLastIndex());
@@ -161,7 +158,7 @@ public final class GuardedLogWriter extends RaftLogWriter {
     }
   }
 
-  private void prepareTruncation(long index) {
+  private void prepareForTruncation(long index) {
     if (index < delegate.getLastIndex()) {
       counters.truncations.increment();
     }

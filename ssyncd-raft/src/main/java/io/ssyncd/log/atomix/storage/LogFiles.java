@@ -6,11 +6,11 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
-import io.ssyncd.log.atomix.codec.RaftTypes;
+import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.disk.CompactedSegments;
-import io.ssyncd.log.atomix.disk.Ledgers;
-import io.ssyncd.log.atomix.disk.LogCheck;
+import io.ssyncd.log.atomix.disk.RaftLogVerifier;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.io.DiskErrors;
 import java.io.File;
 import java.io.IOException;
@@ -98,16 +98,16 @@ public final class LogFiles {
    * @return the last index of the log
    * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
-  public long verifyAndRecover(Ledgers ledgers) throws LogRefusedException {
+  public long verifyAndRecover(VoteAndAckFiles ledgers) throws LogRefusedException {
     try {
       compactedSegments().deleteRenamed();
     } catch (IOException e) {
       throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
     }
     requireReadableLock();
-    SnapshotCheck snapshots = new SnapshotCheck(directory);
+    SnapshotFileVerifier snapshots = new SnapshotFileVerifier(directory);
     snapshots.verifyAll();
-    LogCheck log = new LogCheck(directory, PREFIX, MAX_ENTRY_BYTES);
+    RaftLogVerifier log = new RaftLogVerifier(directory, PREFIX, MAX_ENTRY_BYTES);
     long last;
     try {
       last = log.verifyAndRecover(ledgers, snapshots.newestValidIndex());
@@ -123,7 +123,7 @@ public final class LogFiles {
     }
     snapshots.quarantineDamaged();
     if (last > 0) {
-      ConfigurationFile.verifyAndRepair(directory);
+      RaftConfigurationFile.verifyAndRepair(directory);
     }
     return last;
   }
@@ -142,7 +142,7 @@ public final class LogFiles {
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)
         .withFlushOnCommit(false)
-        .withNamespace(RaftTypes.STORAGE)
+        .withNamespace(RaftKryoRegistrations.STORAGE)
         .build();
   }
 

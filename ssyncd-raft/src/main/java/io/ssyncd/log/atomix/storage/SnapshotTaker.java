@@ -107,7 +107,7 @@ public final class SnapshotTaker {
    * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
    * requested.
    */
-  public void tick() {
+  public void finalizeOrStartSnapshotIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
       if (isReadyToFinalize(pending)) {

@@ -16,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A snapshot in Atomix's file format (see {@link SnapshotCheck}) that is written and synced under a
- * temporary name, and then renamed. A file with the final name is therefore always complete, even
- * after a power failure.
+ * A snapshot in Atomix's file format (see {@link SnapshotFileVerifier}) that is written and synced
+ * under a temporary name, and then renamed. A file with the final name is therefore always
+ * complete, even after a power failure.
  *
  * <p>One thread at a time may write the snapshot. Once it is complete, any thread may read it.
  */
@@ -63,7 +63,8 @@ final class SyncedSnapshot extends Snapshot {
     try {
       Buffer buffer = FileBuffer.allocate(tempFile.toFile(), SnapshotDescriptor.BYTES);
       OwnFiles.closeOne(tempFile);
-      return openWriter(new Writer(buffer.position(CONTENT_OFFSET).mark()), descriptor);
+      return openWriter(
+          new HaltOnFailureWriter(buffer.position(CONTENT_OFFSET).mark()), descriptor);
     } catch (RuntimeException e) {
       throw haltOnFailure(e);
     }
@@ -74,8 +75,8 @@ final class SyncedSnapshot extends Snapshot {
    * the snapshot, because the leader would resend the last chunk and Atomix would append that chunk
    * a second time.
    */
-  private final class Writer extends SnapshotWriter {
-    Writer(Buffer to) {
+  private final class HaltOnFailureWriter extends SnapshotWriter {
+    HaltOnFailureWriter(Buffer to) {
       super(to, SyncedSnapshot.this);
     }
 

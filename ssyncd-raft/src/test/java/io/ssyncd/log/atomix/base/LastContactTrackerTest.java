@@ -43,7 +43,7 @@ class LastContactTrackerTest {
   }
 
   @Test
-  void reportsRecentCommitOnlyWhileCommitIndexRisesInTerm() {
+  void reportsRecentCommitOnlyIfCommitIndexAdvancedInCurrentTerm() {
     tracker.recordCommit(7, 40, false);
     assertThat(tracker.hasCommittedWithin(7, WINDOW)).as("an earlier term's").isFalse();
     tracker.recordCommit(7, 40, false);

@@ -15,7 +15,7 @@ import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
-import io.ssyncd.log.atomix.base.LocalServer;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.LogCounters;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
@@ -45,7 +45,7 @@ class ProposalPipelineTest {
 
   private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
   private final ScheduledExecutorService cluster = Executors.newSingleThreadScheduledExecutor();
-  private final LocalServer server = new LocalServer();
+  private final LocalRaftRequestHandlers server = new LocalRaftRequestHandlers();
   private final List<String> seen = new ArrayList<>();
   private final AtomicLong sessions = new AtomicLong(100);
   private volatile Function<CommandRequest, CompletableFuture<CommandResponse>> commands =

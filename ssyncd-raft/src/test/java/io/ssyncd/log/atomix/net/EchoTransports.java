@@ -22,14 +22,16 @@ final class EchoTransports implements AutoCloseable {
   static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);
 
   /** The address of each member, by name. A test may add members. */
-  final Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+  final Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
 
   private final List<Transport> started = new ArrayList<>();
 
   EchoTransports() {
     LoopbackNetwork network = LoopbackNetwork.findUnused();
-    members.put("a", new TransportIdentity.Endpoint(network.address(1), LoopbackNetwork.PORT));
-    members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
+    members.put(
+        "a", new TransportIdentity.MemberEndpoint(network.address(1), LoopbackNetwork.PORT));
+    members.put(
+        "b", new TransportIdentity.MemberEndpoint(network.address(2), LoopbackNetwork.PORT));
   }
 
   /**

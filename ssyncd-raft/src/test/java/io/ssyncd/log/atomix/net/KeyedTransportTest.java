@@ -36,7 +36,7 @@ class KeyedTransportTest {
   @TempDir Path dir;
 
   private final EchoTransports echoes = new EchoTransports();
-  private final Map<String, TransportIdentity.Endpoint> members = echoes.members;
+  private final Map<String, TransportIdentity.MemberEndpoint> members = echoes.members;
 
   @AfterEach
   void stop() {
@@ -109,14 +109,14 @@ class KeyedTransportTest {
    * only copy of the data.
    */
   @Test
-  void ignoresClusterMismatchClaimFromUnauthenticatedPeer() throws Exception {
+  void doesNotTrustUnauthenticatedPeerThatReportsDifferentClusterName() throws Exception {
     try (ServerSocket unused =
         startImpostor(
             HandshakeResponse.clusterDissolvedRejection("this is cluster other, not test"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "this is cluster other");
       assertThat(a.isClusterDissolved()).isFalse();
-      assertThat(a.membershipRejection()).isNull();
+      assertThat(a.notAMemberRejectionMessage()).isNull();
     }
   }
 
@@ -125,12 +125,14 @@ class KeyedTransportTest {
    * instead of the peer's untrusted text.
    */
   @Test
-  void reportsAddressRejectionWithoutQuotingUnauthenticatedPeer() throws Exception {
+  void showsOwnMessageWhenUnauthenticatedPeerRejectsThisMembersAddress() throws Exception {
     try (ServerSocket unused =
         startImpostor(HandshakeResponse.notAMemberRejection("empty the directory"))) {
       Transport a = startWithKey("a", "k");
       awaitFailure(a, "b", "cluster.allow");
-      assertThat(a.membershipRejection()).contains("cluster.allow").doesNotContain("directory");
+      assertThat(a.notAMemberRejectionMessage())
+          .contains("cluster.allow")
+          .doesNotContain("directory");
       assertThat(a.isClusterDissolved()).isFalse();
     }
   }
@@ -139,7 +141,7 @@ class KeyedTransportTest {
    * Starts a fake server at member b's address that sends the given response to every connection.
    */
   private ServerSocket startImpostor(HandshakeResponse response) throws IOException {
-    TransportIdentity.Endpoint b = members.get("b");
+    TransportIdentity.MemberEndpoint b = members.get("b");
     ServerSocket impostor = new ServerSocket(b.port(), 8, InetAddress.getByName(b.host()));
     Thread accepts =
         new Thread(
@@ -237,7 +239,7 @@ class KeyedTransportTest {
   }
 
   private byte[] sendJoinRequest(String key) throws IOException {
-    TransportIdentity.Endpoint b = members.get("b");
+    TransportIdentity.MemberEndpoint b = members.get("b");
     return JoinConnection.sendJoinRequest(
         "new",
         InetAddress.getByName(members.get("a").host()),

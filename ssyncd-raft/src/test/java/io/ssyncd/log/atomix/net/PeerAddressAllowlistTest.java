@@ -26,7 +26,7 @@ class PeerAddressAllowlistTest {
   @Test
   void memberHostnameStaysAllowedDuringDnsRefresh() {
     MemberAddressBook members =
-        new MemberAddressBook(Map.of("b", new TransportIdentity.Endpoint("localhost", 1)));
+        new MemberAddressBook(Map.of("b", new TransportIdentity.MemberEndpoint("localhost", 1)));
     PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members, resolver::add);
     allowed.refreshAddresses();
     resolver.remove().run();

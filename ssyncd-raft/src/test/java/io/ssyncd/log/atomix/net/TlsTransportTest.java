@@ -39,7 +39,7 @@ class TlsTransportTest {
   @TempDir Path dir;
 
   private final EchoTransports echoes = new EchoTransports();
-  private final Map<String, TransportIdentity.Endpoint> members = echoes.members;
+  private final Map<String, TransportIdentity.MemberEndpoint> members = echoes.members;
 
   @AfterEach
   void stop() {
@@ -109,7 +109,7 @@ class TlsTransportTest {
 
   @Test
   void memberCannotImpersonateAnotherMember() throws Exception {
-    members.put("c", new TransportIdentity.Endpoint("127.0.0.1", 1));
+    members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.1", 1));
     Transport b = start("b");
     try (SSLSocket socket = connectWithTls("b", TestCertificates.forMember("test", "c"))) {
       socket.getOutputStream().write(encodeHandshake("test", "a", "b"));
@@ -174,10 +174,10 @@ class TlsTransportTest {
   void rejectsDisallowedAddressBeforeTlsHandshake() throws Exception {
     Transport b = start("b");
     String third = members.get("a").host().replaceFirst("1$", "3");
-    members.put("c", new TransportIdentity.Endpoint(third, LoopbackNetwork.PORT));
+    members.put("c", new TransportIdentity.MemberEndpoint(third, LoopbackNetwork.PORT));
     Transport c = start("c");
     awaitFailure(c, "b", "cluster.allow");
-    assertThat(c.membershipRejection()).contains("cluster.allow");
+    assertThat(c.notAMemberRejectionMessage()).contains("cluster.allow");
     assertThat(c.isClusterDissolved()).isFalse();
     assertThat(count(b, "not_allowed")).isPositive().isEqualTo(count(b, "strangers"));
     assertThat(count(b, "tls_failures")).isZero();

@@ -31,14 +31,16 @@ class TransportTest {
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);
 
-  private final Map<String, TransportIdentity.Endpoint> members = new HashMap<>();
+  private final Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
   private final List<Transport> started = new ArrayList<>();
 
   @BeforeEach
   void chooseAddresses() {
     LoopbackNetwork network = LoopbackNetwork.findUnused();
-    members.put("a", new TransportIdentity.Endpoint(network.address(1), LoopbackNetwork.PORT));
-    members.put("b", new TransportIdentity.Endpoint(network.address(2), LoopbackNetwork.PORT));
+    members.put(
+        "a", new TransportIdentity.MemberEndpoint(network.address(1), LoopbackNetwork.PORT));
+    members.put(
+        "b", new TransportIdentity.MemberEndpoint(network.address(2), LoopbackNetwork.PORT));
   }
 
   @AfterEach
@@ -80,7 +82,7 @@ class TransportTest {
   }
 
   private Socket connect(String to) throws IOException {
-    TransportIdentity.Endpoint where = members.get(to);
+    TransportIdentity.MemberEndpoint where = members.get(to);
     // Connect from a member's IP address, because other addresses are rejected.
     InetAddress from = InetAddress.getByName(members.get("a").host());
     return new Socket(InetAddress.getByName(where.host()), where.port(), from, 0);
@@ -136,7 +138,7 @@ class TransportTest {
   @Test
   void retriesConnectionAfterHandshakeTimeout() throws Exception {
     Transport a = start("a");
-    TransportIdentity.Endpoint where = members.get("b");
+    TransportIdentity.MemberEndpoint where = members.get("b");
     try (ServerSocket mute =
         new ServerSocket(where.port(), 50, InetAddress.getByName(where.host()))) {
       assertThat(mute.isBound()).isTrue();
@@ -333,7 +335,7 @@ class TransportTest {
 
   @Test
   void startFailsWhenPortIsInUse() throws Exception {
-    TransportIdentity.Endpoint where = members.get("b");
+    TransportIdentity.MemberEndpoint where = members.get("b");
     try (ServerSocket taken =
         new ServerSocket(where.port(), 1, InetAddress.getByName(where.host()))) {
       assertThat(taken.isBound()).isTrue();
@@ -345,13 +347,17 @@ class TransportTest {
   @Test
   void rejectsAndCountsConnectionFromDisallowedAddress() throws Exception {
     Transport here = start("a");
-    members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
+    members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
         new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> nonMember.membershipRejection() != null);
-    assertThat(nonMember.membershipRejection()).contains("127.0.0.3").contains("cluster.allow");
+    await()
+        .atMost(SECOND.multipliedBy(10))
+        .until(() -> nonMember.notAMemberRejectionMessage() != null);
+    assertThat(nonMember.notAMemberRejectionMessage())
+        .contains("127.0.0.3")
+        .contains("cluster.allow");
     assertThat(here.counters().snapshot().get("not_allowed")).isPositive();
   }
 
@@ -365,16 +371,18 @@ class TransportTest {
     here.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
     here.start();
     started.add(here);
-    members.put("c", new TransportIdentity.Endpoint("127.0.0.3", members.get("b").port()));
+    members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
         new Transport(new TransportIdentity("test", "c", members), PartitionFilter.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
-    await().atMost(SECOND.multipliedBy(10)).until(() -> nonMember.membershipRejection() != null);
-    assertThat(nonMember.membershipRejection()).contains("c is not a member");
+    await()
+        .atMost(SECOND.multipliedBy(10))
+        .until(() -> nonMember.notAMemberRejectionMessage() != null);
+    assertThat(nonMember.notAMemberRejectionMessage()).contains("c is not a member");
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> isEchoSuccessful(nonMember, "a"));
-    assertThat(nonMember.membershipRejection()).isNull();
+    assertThat(nonMember.notAMemberRejectionMessage()).isNull();
     // Removing member c makes its requests fail again.
     members.remove("c");
     here.setMembers(members);

@@ -248,11 +248,11 @@ public class DurabilityTest {
     assertThat(disk.syncs).hasValue(0);
   }
 
-  private SegmentDisk recordingDisk(List<String> done) {
-    return new SegmentDisk(
+  private SegmentFileSyncer recordingDisk(List<String> done) {
+    return new SegmentFileSyncer(
         directory,
         "ssyncd",
-        new SegmentDisk.FileSync() {
+        new SegmentFileSyncer.FileSync() {
           @Override
           public void syncFile(Path file) {
             done.add(String.valueOf(file.getFileName()));
@@ -272,7 +272,7 @@ public class DurabilityTest {
   @Test
   void syncsAllSegmentsAfterTruncation() throws Exception {
     List<String> done = new ArrayList<>();
-    SegmentDisk disk = recordingDisk(done);
+    SegmentFileSyncer disk = recordingDisk(done);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");
     Files.writeString(directory.resolve("ssyncd-2.log"), "two");
     disk.sync();
@@ -289,7 +289,7 @@ public class DurabilityTest {
   @Test
   void syncCoversLogSegmentsCreatedSincePreviousSync() throws Exception {
     List<String> done = new ArrayList<>();
-    SegmentDisk disk = recordingDisk(done);
+    SegmentFileSyncer disk = recordingDisk(done);
     assertThatIOException().isThrownBy(disk::sync);
     Files.writeString(directory.resolve("ssyncd-1.log"), "one");
     Files.writeString(directory.resolve("ssyncd-10.log"), "ten");
@@ -306,6 +306,6 @@ public class DurabilityTest {
     // The newest segments are gone, as after a log reset that restarts with lower segment numbers.
     disk.sync();
     assertThat(done).containsExactly("ssyncd-1.log", "names");
-    new SegmentDisk(directory, "ssyncd").sync();
+    new SegmentFileSyncer(directory, "ssyncd").sync();
   }
 }

@@ -1,0 +1,267 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.LocalWriteStatus;
+import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
+import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.ctl.args.RecordKindLabels;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.ctl.terminal.WordWrapper;
+import io.ssyncd.session.Feed;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Formats the section of {@code ssyncdctl status} that lists the Pound farms, xt_recent tables and
+ * nftables maps, in 80 columns. Each row shows the record count, and whether this host can read and
+ * write the records. Rows with problems come first, followed by those with the most records.
+ */
+public final class FarmAndTableStatusText {
+  public static final String HEADING = "FARM, TABLE OR MAP";
+
+  private final StringBuilder out = new StringBuilder();
+  private final StatusResponse status;
+  private final Instant now;
+  private final int maxRows;
+
+  private FarmAndTableStatusText(StatusResponse status, Instant now, int maxRows) {
+    this.status = status;
+    this.now = now;
+    this.maxRows = maxRows;
+  }
+
+  static String format(StatusResponse status, Instant now, int maxRows, Verbosity verbosity) {
+    boolean verbose = verbosity == Verbosity.VERBOSE;
+    FarmAndTableStatusText text = new FarmAndTableStatusText(status, now, maxRows);
+    text.appendFarmAndTableList(verbose);
+    if (verbose) {
+      text.appendLastWriteResults();
+    }
+    return text.out.toString();
+  }
+
+  /**
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
+   *
+   * @param source the status of reading local changes; an empty view if this member has no such
+   *     status
+   * @param sink the status of writing records locally; an empty view if this member has no such
+   *     status
+   */
+  private record FarmOrTableRow(
+      String name, long records, SourceView source, LocalWriteStatus sink) {
+    boolean hasProblem() {
+      return !source.isAbsent()
+          && source.isReplicationStarted()
+          && (!source.connected() || sink.hasLastError());
+    }
+  }
+
+  private void appendFarmAndTableList(boolean verbose) {
+    List<FarmOrTableRow> rows = buildRows();
+    if (rows.isEmpty()) {
+      return;
+    }
+    rows.sort(
+        Comparator.comparing(FarmOrTableRow::hasProblem)
+            .reversed()
+            .thenComparing(Comparator.comparing(FarmOrTableRow::records).reversed())
+            .thenComparing(FarmOrTableRow::name));
+    List<FarmOrTableRow> shown = rows.subList(0, Math.min(maxRows, rows.size()));
+    TextGrid grid = verbose ? buildDetailTable(shown) : buildSummaryTable(shown);
+    if (rows.size() > maxRows) {
+      grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
+    }
+    out.append('\n').append(grid);
+    appendUnreplicatedSessionNotes();
+  }
+
+  private static TextGrid buildSummaryTable(List<FarmOrTableRow> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn(HEADING, 38),
+            TextGrid.rightAlignedColumn("RECORDS", 10),
+            TextGrid.leftAlignedColumn("ON THIS HOST", 30));
+    rows.forEach(row -> grid.addRow(row.name(), row.records(), formatLocalStateCell(row)));
+    return grid;
+  }
+
+  private static String formatLocalStateCell(FarmOrTableRow row) {
+    if (row.source().isAbsent()) {
+      return "";
+    }
+    if (!row.source().isReplicationStarted()) {
+      return "replication stopped";
+    }
+    if (!row.source().connected()) {
+      return "NOT CONNECTED";
+    }
+    return row.sink().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
+  }
+
+  private TextGrid buildDetailTable(List<FarmOrTableRow> rows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn(HEADING, 26),
+            TextGrid.rightAlignedColumn("RECORDS", 8),
+            TextGrid.leftAlignedColumn("LINK", 4),
+            TextGrid.leftAlignedColumn("INGEST", 7),
+            TextGrid.leftAlignedColumn("SINK", 8),
+            TextGrid.rightAlignedColumn("EVENTS", 9),
+            TextGrid.rightAlignedColumn("LAST WRITE", 10));
+    for (FarmOrTableRow row : rows) {
+      boolean hasSource = !row.source().isAbsent();
+      grid.addRow(
+          row.name(),
+          row.records(),
+          !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
+          !hasSource ? "" : formatReplicationStateCell(row.source()),
+          !hasSource ? "" : row.sink().state(),
+          hasSource ? MembersText.numberOrDash(row.source().eventCount()) : "",
+          hasSource ? TimeText.formatAgo(row.sink().lastWriteTime(), now) : "");
+    }
+    return grid;
+  }
+
+  /**
+   * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
+   * than for a single farm, table or map.
+   */
+  static boolean coversAllTablesOrMaps(ScopeView source) {
+    return source.scope().equals(Feed.ALL_TABLES) && !source.kind().equals(RecordKindArgument.HTTP);
+  }
+
+  /**
+   * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
+   * an entry that stands for all tables or maps.
+   */
+  static String formatFarmOrTableName(ScopeView source) {
+    String kind = source.kind();
+    return coversAllTablesOrMaps(source)
+        ? kind + " (" + RecordKindLabels.of(kind).allScopesLabel() + ")"
+        : ReplicationRates.kindAndScopeLabel(source);
+  }
+
+  private static String formatReplicationStateCell(SourceView source) {
+    if (source.isReplicatingLocalChanges()) {
+      return "yes";
+    }
+    return source.isReplicationStarted() ? "no" : "stopped";
+  }
+
+  private List<FarmOrTableRow> buildRows() {
+    Map<String, Long> unlistedCounts = new TreeMap<>();
+    Map<String, Map<String, Long>> sessions = status.recordCounts();
+    for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
+      for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
+        unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
+      }
+    }
+    List<FarmOrTableRow> rows = new ArrayList<>();
+    List<SourceView> sources = status.sources();
+    for (int i = 0; i < sources.size(); i++) {
+      SourceView source = sources.get(i);
+      String kind = source.kind();
+      String name = ReplicationRates.kindAndScopeLabel(source);
+      Long records = unlistedCounts.remove(name);
+      // One status entry may stand for all xt_recent tables or all nftables maps. The row for such
+      // an entry shows their total record count.
+      boolean all = coversAllTablesOrMaps(source);
+      rows.add(
+          new FarmOrTableRow(
+              formatFarmOrTableName(source),
+              all
+                  ? sumCounts(sessions.getOrDefault(kind, Map.of()))
+                  : records == null ? 0 : records,
+              source,
+              status.sinkStatusAtSourceIndex(i)));
+    }
+    unlistedCounts.forEach(
+        (name, records) ->
+            rows.add(
+                new FarmOrTableRow(
+                    name, records, SourceView.emptyView(), LocalWriteStatus.emptyView())));
+    return rows;
+  }
+
+  private static long sumCounts(Map<String, Long> counts) {
+    long total = 0;
+    for (long count : counts.values()) {
+      total += count;
+    }
+    return total;
+  }
+
+  private void appendUnreplicatedSessionNotes() {
+    for (SourceView source : status.sources()) {
+      if (source.excludedPreexistingRecordCount() > 0) {
+        out.append(
+            WordWrapper.wrap(
+                "",
+                "  ",
+                ReplicationRates.kindAndScopeLabel(source)
+                    + ": "
+                    + source.excludedPreexistingRecordCount()
+                    + " sessions that were on this host before it became leader are not replicated"
+                    + " until their clients send another request."));
+      }
+    }
+  }
+
+  /**
+   * Appends the result of the last write to each farm, table or map, followed by any write errors.
+   */
+  private void appendLastWriteResults() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn("LAST WRITE", 20),
+            TextGrid.leftAlignedColumn(HEADING, 18),
+            TextGrid.rightAlignedColumn("WRITTEN", 7),
+            TextGrid.rightAlignedColumn("PRESENT", 7),
+            TextGrid.rightAlignedColumn("REMOVED", 7),
+            TextGrid.rightAlignedColumn("REFUSED", 7),
+            TextGrid.rightAlignedColumn("MISMATCH", 8));
+    int rows = 0;
+    for (LocalWriteStatus sink : status.sinks()) {
+      for (ScopeReportView report : sink.lastWriteReports()) {
+        if (rows++ < maxRows) {
+          grid.addRow(
+              TimeText.formatTimestamp(sink.lastWriteTime()),
+              ReplicationRates.kindAndScopeLabel(report),
+              MembersText.numberOrDash(report.appliedRecordCount()),
+              MembersText.numberOrDash(report.unchangedRecordCount()),
+              MembersText.numberOrDash(report.removedRecordCount()),
+              MembersText.numberOrDash(report.refusedRecordCount()),
+              MembersText.numberOrDash(report.failedVerificationCount()));
+        }
+      }
+    }
+    if (rows > maxRows) {
+      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl status --all");
+    }
+    if (rows > 0) {
+      out.append('\n').append(grid);
+    }
+    for (LocalWriteStatus sink : status.sinks()) {
+      if (sink.hasLastError()) {
+        out.append(
+            WordWrapper.wrap(
+                "",
+                "  ",
+                "Writing "
+                    + formatFarmOrTableName(sink)
+                    + " has failed since "
+                    + TimeText.formatTimestamp(sink.stateSince())
+                    + ": "
+                    + sink.lastError()));
+      }
+    }
+  }
+}

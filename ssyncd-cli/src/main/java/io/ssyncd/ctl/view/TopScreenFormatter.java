@@ -1,0 +1,271 @@
+package io.ssyncd.ctl.view;
+
+import io.ssyncd.cli.SessionLocationText;
+import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.ScopeCount;
+import io.ssyncd.cli.response.ScopeView;
+import io.ssyncd.cli.response.SourceView;
+import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.cli.response.TopResponse.LeaderChangeView;
+import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
+import io.ssyncd.cli.response.WarningView;
+import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.TextGrid;
+import io.ssyncd.ctl.terminal.TimeText;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Formats one screen of {@code ssyncdctl top} for 80 columns. The largest farms and backends come
+ * first, and rows that do not fit are replaced by a count.
+ */
+public final class TopScreenFormatter {
+  private static final int MAX_MEMBERS = 5;
+  private static final int MAX_FAILOVERS = 3;
+  private static final int MIN_ROWS = 2;
+
+  private final TopResponse top;
+  private final ReplicationRates rates;
+  private final StringBuilder out = new StringBuilder();
+
+  private TopScreenFormatter(TopResponse top, ReplicationRates rates) {
+    this.top = top;
+    this.rates = rates;
+  }
+
+  /**
+   * Formats one screen of {@code ssyncdctl top}.
+   *
+   * @param lines the number of lines available; the tables have a minimum size, so the output may
+   *     be longer if fewer than 20 lines are available
+   */
+  public static String format(TopResponse top, ReplicationRates rates, int lines) {
+    TopScreenFormatter text = new TopScreenFormatter(top, rates);
+    text.appendHeader();
+    text.appendMemberTable();
+    String failovers = text.formatLeaderChanges();
+    int left = lines - text.usedLineCount() - (int) failovers.lines().count() - 2;
+    List<FarmOrTableRow> feeds = text.buildRowsSortedByRecordCount();
+    int backends = top.backends().size();
+    int half = Math.max(MIN_ROWS, left / 2 - 2);
+    int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
+    text.appendFarmAndTableList(feeds, feedRows);
+    text.appendBackendTable(
+        Math.max(MIN_ROWS, lines - text.usedLineCount() - (int) failovers.lines().count() - 4));
+    text.out.append(failovers);
+    return text.out.toString();
+  }
+
+  private int usedLineCount() {
+    return (int) out.chars().filter(c -> c == '\n').count();
+  }
+
+  private void appendLine(String text) {
+    out.append(ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH)).append('\n');
+  }
+
+  private void appendHeader() {
+    appendLine(
+        "ssyncd "
+            + ColumnText.abbreviate(top.memberName(), 20)
+            + "  "
+            + TimeText.formatTimestamp(top.time())
+            + "  "
+            + top.state()
+            + ", term "
+            + top.term());
+    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
+    appendLine("Quorum " + StatusSummary.describeQuorum(top));
+    appendLine(
+        "Per second: "
+            + ReplicationRates.formatRate(rates.entries())
+            + " log entries, "
+            + ReplicationRates.formatRate(rates.changes())
+            + " record changes, "
+            + ReplicationRates.formatRate(rates.totalEventsPerSecond())
+            + " local events");
+    List<WarningView> warnings = top.warnings();
+    if (!warnings.isEmpty()) {
+      List<String> codes = new ArrayList<>();
+      warnings.forEach(warning -> codes.add(warning.code()));
+      appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
+    }
+  }
+
+  private void appendMemberTable() {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn("MEMBER", 24),
+            TextGrid.leftAlignedColumn("ROLE", 9),
+            TextGrid.leftAlignedColumn("STATE", 9),
+            TextGrid.leftAlignedColumn("UP", 3),
+            TextGrid.rightAlignedColumn("APPLIED", 12),
+            TextGrid.rightAlignedColumn("LAG", 8),
+            TextGrid.rightAlignedColumn("LAG MS", 8));
+    int rows = 0;
+    for (MemberView member : top.members()) {
+      if (rows++ < MAX_MEMBERS) {
+        grid.addRow(
+            member.name(),
+            MembersText.roleLabel(member),
+            member.state(),
+            member.reachable() ? "yes" : "NO",
+            MembersText.numberOrDash(member.appliedIndex()),
+            MembersText.lagOrDash(member, member.lagEntries()),
+            MembersText.lagOrDash(member, member.lagMs()));
+      }
+    }
+    if (rows > MAX_MEMBERS) {
+      grid.addLine("and " + (rows - MAX_MEMBERS) + " more");
+    }
+    out.append(grid);
+  }
+
+  /**
+   * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
+   * map.
+   *
+   * @param source the status of reading local changes; an empty view if this member has no such
+   *     status
+   */
+  private record FarmOrTableRow(ScopeView scope, long records, SourceView source) {}
+
+  private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
+    Map<String, SourceView> feeds = new HashMap<>();
+    top.sourceStatuses().forEach(feed -> feeds.put(ReplicationRates.kindAndScopeLabel(feed), feed));
+    List<FarmOrTableRow> all = new ArrayList<>();
+    for (ScopeCount scope : top.recordCountsByScope()) {
+      SourceView feed = feeds.remove(ReplicationRates.kindAndScopeLabel(scope));
+      all.add(
+          new FarmOrTableRow(
+              scope, scope.recordCount(), feed == null ? SourceView.emptyView() : feed));
+    }
+    for (SourceView feed : feeds.values()) {
+      all.add(
+          new FarmOrTableRow(
+              feed,
+              FarmAndTableStatusText.coversAllTablesOrMaps(feed)
+                  ? totalRecordsOfKind(feed.kind())
+                  : 0,
+              feed));
+    }
+    all.sort(
+        Comparator.comparing((FarmOrTableRow row) -> -row.records())
+            .thenComparing(row -> ReplicationRates.kindAndScopeLabel(row.scope())));
+    return all;
+  }
+
+  private long totalRecordsOfKind(String kind) {
+    long total = 0;
+    for (ScopeCount scope : top.recordCountsByScope()) {
+      total += scope.kind().equals(kind) ? scope.recordCount() : 0;
+    }
+    return total;
+  }
+
+  /**
+   * Returns the column heading, which depends on whether the rows hold backend addresses (farms),
+   * packet marks (nftables maps) or both.
+   */
+  private static String backendColumnHeading(List<RecordCountPerBackend> backends) {
+    long marks =
+        backends.stream().filter(backend -> backend.nftElementValue().startsWith("0x")).count();
+    return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
+  }
+
+  private void appendFarmAndTableList(List<FarmOrTableRow> feeds, int maxRows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 40),
+            TextGrid.rightAlignedColumn("RECORDS", 10),
+            TextGrid.leftAlignedColumn("LINK", 6),
+            TextGrid.leftAlignedColumn("INGEST", 7),
+            TextGrid.rightAlignedColumn("EVENTS/S", 12));
+    for (FarmOrTableRow row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
+      SourceView feed = row.source();
+      boolean hasSourceStatus = feed.hasConnectionStatus();
+      grid.addRow(
+          FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
+          row.records(),
+          !hasSourceStatus ? "" : feed.connected() ? "up" : "DOWN",
+          !hasSourceStatus
+              ? ""
+              : feed.isReplicatingLocalChanges()
+                  ? "yes"
+                  : feed.isReplicationStarted() ? "no" : "stopped",
+          hasSourceStatus
+              ? ReplicationRates.formatRate(
+                  rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
+              : "");
+    }
+    out.append(grid);
+    appendOmittedRowCount(feeds.size() - maxRows);
+  }
+
+  private void appendBackendTable(int maxRows) {
+    List<RecordCountPerBackend> backends = top.backends();
+    if (backends.isEmpty()) {
+      return;
+    }
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn("FARM OR MAP", 23),
+            TextGrid.leftAlignedColumn("PORT", 5),
+            TextGrid.leftAlignedColumn("SERVICE", 16),
+            TextGrid.leftAlignedColumn(backendColumnHeading(backends), 24),
+            TextGrid.rightAlignedColumn("RECORDS", 8));
+    int rows = 0;
+    for (RecordCountPerBackend backend : backends) {
+      if (rows++ < maxRows) {
+        grid.addRow(
+            backend.scope(),
+            backend.hasPort() ? Long.toString(backend.port()) : "-",
+            !backend.hasService()
+                ? ""
+                : SessionLocationText.hasLocalService(backend)
+                    ? SessionLocationText.serviceLabel(backend)
+                    : "not on this host",
+            SessionLocationText.backendLabel(backend),
+            backend.sessionCount());
+      }
+    }
+    out.append(grid);
+    appendOmittedRowCount(rows - maxRows + top.omittedBackendCount());
+  }
+
+  private void appendOmittedRowCount(long count) {
+    if (count > 0) {
+      out.append("and ").append(count).append(" more\n");
+    }
+  }
+
+  private String formatLeaderChanges() {
+    StringBuilder text = new StringBuilder();
+    int rows = 0;
+    for (LeaderChangeView change : top.failovers()) {
+      if (rows++ < MAX_FAILOVERS) {
+        text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
+        text.append(ColumnText.abbreviate(formatLeaderChange(change), ColumnText.MAX_LINE_WIDTH))
+            .append('\n');
+      }
+    }
+    return text.toString();
+  }
+
+  private static String formatLeaderChange(LeaderChangeView change) {
+    String from = change.hasPreviousLeader() ? change.previousLeader() + " -> " : "";
+    return TimeText.formatTimestamp(change.time())
+        + "  "
+        + ColumnText.abbreviate(from + change.newLeader(), 24)
+        + (change.millisWithoutLeader() > 0
+            ? ", no leader for " + change.millisWithoutLeader() + " ms"
+            : "")
+        + (change.hasReplicationStartDelay()
+            ? ", ready after " + change.replicationStartDelayMs() + " ms"
+            : "");
+  }
+}

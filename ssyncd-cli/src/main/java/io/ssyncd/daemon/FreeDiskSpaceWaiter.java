@@ -1,0 +1,123 @@
+package io.ssyncd.daemon;
+
+import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.socket.ControlSockets;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Waits for free disk space after a full disk has stopped the member. Meanwhile the process stays
+ * alive and reports the reason on the control socket.
+ */
+final class FreeDiskSpaceWaiter {
+  private static final Logger log = LoggerFactory.getLogger(FreeDiskSpaceWaiter.class);
+  private static final long POLL_INTERVAL_MILLIS = 500;
+
+  private final Settings settings;
+  private final FreeSpace space;
+
+  /**
+   * The free space that the member needs before it restarts. The value is 25% above the configured
+   * minimum, so that the next log entries do not stop the member again.
+   */
+  private final long restartThresholdBytes;
+
+  private volatile String statusMessage = "";
+
+  FreeDiskSpaceWaiter(Settings settings) {
+    this.settings = settings;
+    this.space = new FreeSpace(settings.node().log().directory(), settings.minFreeBytes());
+    this.restartThresholdBytes = space.minFreeBytes() + space.minFreeBytes() / 4;
+  }
+
+  /** Returns whether the free space is below the minimum that the member needs to start. */
+  boolean isFreeSpaceBelowMinimum() {
+    return freeBytes() < space.minFreeBytes();
+  }
+
+  /**
+   * Returns whether the free disk space is too low to restart the member. The daemon also uses this
+   * check to tell whether a full disk stopped the member. The threshold is 25% above the configured
+   * minimum, so a full disk is recognized even if a little space has been freed since.
+   */
+  boolean isFreeSpaceBelowRestartThreshold() {
+    return freeBytes() < restartThresholdBytes;
+  }
+
+  /** Returns the message that explains the wait to operators. */
+  String statusMessage() {
+    return statusMessage;
+  }
+
+  /**
+   * Updates the status message and returns whether the free space is still too low for a restart.
+   */
+  private boolean updateStatusAndCheckSpaceStillLow() {
+    long bytes = freeBytes();
+    statusMessage =
+        String.format(
+            "Waiting for free disk space: %s. This member stays out of the cluster, and rejoins"
+                + " automatically when %d MiB are free.",
+            space.describeFreeAndRequiredSpace(bytes), restartThresholdBytes / (1024 * 1024) + 1);
+    return bytes < restartThresholdBytes;
+  }
+
+  /**
+   * Returns the free space in the data directory, or {@code Long.MAX_VALUE} if it is unknown, so
+   * that the wait ends and the next start reports the real error.
+   */
+  private long freeBytes() {
+    try {
+      return space.measure().bytes();
+    } catch (IOException e) {
+      log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
+      return Long.MAX_VALUE;
+    }
+  }
+
+  /**
+   * Blocks until enough disk space is free or the daemon is asked to stop.
+   *
+   * @param stopRequest ends the wait when completed; a quit request completes this future
+   * @throws IOException if the control socket cannot be created
+   */
+  void awaitFreeSpace(CompletableFuture<Integer> stopRequest)
+      throws IOException, InterruptedException {
+    NotInClusterHandler waiting =
+        new NotInClusterHandler(
+            settings.node().name(),
+            settings.node().log().cluster(),
+            WarningCatalogue.DISK_FULL.code(),
+            () -> statusMessage,
+            () -> stopRequest.complete(ExitCode.OK));
+    try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
+      boolean keepWaiting = updateStatusAndCheckSpaceStillLow();
+      log.error("{}", statusMessage);
+      socket.start();
+      while (keepWaiting && !awaitStopRequestForOnePollInterval(stopRequest)) {
+        keepWaiting = updateStatusAndCheckSpaceStillLow();
+      }
+    }
+  }
+
+  private static boolean awaitStopRequestForOnePollInterval(CompletableFuture<Integer> stopRequest)
+      throws InterruptedException {
+    try {
+      Integer unused = stopRequest.get(POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+      return true;
+    } catch (TimeoutException notYet) {
+      return false;
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e.getCause());
+    }
+  }
+}

@@ -1,0 +1,120 @@
+package io.ssyncd.daemon.files;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.metrics.FileSetCollector;
+import io.ssyncd.files.FileSet;
+import io.ssyncd.files.FileSets;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.Warning;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Provides the daemon's control commands, metrics, status and warnings for file sets. */
+public final class FileSetDaemonIntegration implements OptionalService {
+  private final FileSets sets;
+  private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
+
+  /**
+   * Creates an instance that takes ownership of the file sets and closes them when it is closed.
+   *
+   * @param sets the file sets, which must not be queried before the member has started
+   */
+  FileSetDaemonIntegration(FileSets sets) {
+    this.sets = sets;
+  }
+
+  /**
+   * Creates an instance for the node's file set service. Close the node before closing the result.
+   *
+   * @param services the node's services, one of which must implement {@link FileSets}
+   */
+  public static FileSetDaemonIntegration fromServices(List<ClusterService> services) {
+    return new FileSetDaemonIntegration(
+        services.stream()
+            .filter(FileSets.class::isInstance)
+            .map(FileSets.class::cast)
+            .findFirst()
+            .orElseThrow(
+                () ->
+                    new IllegalArgumentException(
+                        "the configuration has a files section, but this build does not support"
+                            + " file sets")));
+  }
+
+  @Override
+  public Map<String, ControlHandler> controlHandlers() {
+    Map<String, ControlHandler> all =
+        new TreeMap<>(new FileSetPublishHandlers(sets).handlersByName());
+    all.put("files-status", new FileSetStatusHandler(sets));
+    all.put("files-history", new FileSetHistoryHandler(sets));
+    all.put("files-diff", new FileSetDiffHandler(sets));
+    all.put("files-dismiss", new FileSetDismissHandler(sets));
+    return all;
+  }
+
+  @Override
+  public MultiCollector metricsCollector() {
+    return new FileSetCollector(sets);
+  }
+
+  @Override
+  public String statusFieldName() {
+    return "files";
+  }
+
+  @Override
+  public JsonNode statusJson() {
+    return FileSetJson.publicSummaryJson(sets.status());
+  }
+
+  /**
+   * Applies reloaded settings to a file set. Changes to the file set's path and member list are not
+   * applied.
+   *
+   * @param set the previous settings of the file set
+   * @param next all file sets in the reloaded configuration
+   * @throws IOException if the file set was removed from the configuration
+   */
+  public void reconfigure(FileSet set, List<FileSet> next) throws IOException {
+    FileSet found =
+        next.stream()
+            .filter(each -> each.name().equals(set.name()))
+            .findFirst()
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        "the file set was removed from the configuration, but stays active until"
+                            + " the daemon restarts"));
+    sets.reconfigure(
+        new FileSet(
+            set.name(),
+            set.path(),
+            set.members(),
+            found.check(),
+            found.reload(),
+            found.auto(),
+            found.exclude(),
+            found.settle(),
+            found.keep(),
+            found.only()));
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    List<Warning> all = new ArrayList<>(sets.warnings());
+    sets.status()
+        .forEach(each -> sandbox.checkForMissingPrivileges(each.set()).ifPresent(all::add));
+    return all;
+  }
+
+  @Override
+  public void close() {
+    sets.close();
+  }
+}

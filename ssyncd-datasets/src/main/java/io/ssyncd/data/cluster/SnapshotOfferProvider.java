@@ -1,0 +1,91 @@
+package io.ssyncd.data.cluster;
+
+import io.ssyncd.data.Generation;
+import java.io.IOException;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves other members' requests for the snapshots of one dataset. Runs on the dataset's thread.
+ */
+final class SnapshotOfferProvider {
+  private final String name;
+  private final DatasetClusterAccess cluster;
+  private final LocalDataset local;
+  private final DatasetLeader leader;
+  private final LocalDatasetState state;
+
+  SnapshotOfferProvider(
+      DatasetClusterAccess cluster,
+      LocalDataset local,
+      DatasetLeader leader,
+      LocalDatasetState state) {
+    this.name = local.name;
+    this.cluster = cluster;
+    this.local = local;
+    this.leader = leader;
+    this.state = state;
+  }
+
+  /**
+   * Returns a snapshot generation that is newer than the requesting member's, if any. The leader
+   * first records the planned transfer in the Raft log, so that the snapshot is not pruned during
+   * the transfer.
+   *
+   * @param held the newest generation that the requesting member has
+   * @param preferred a generation whose transfer the requesting member wants to resume
+   */
+  Optional<OfferedGeneration> offerNewerGeneration(
+      String member, @Nullable Generation held, @Nullable Generation preferred) throws IOException {
+    DatasetCatalogue catalogue = cluster.requireCatalogue(name);
+    boolean preferredAvailable =
+        preferred != null
+            && preferred.isAfter(held)
+            && catalogue.incrementalBases().contains(preferred.name())
+            && local.disk.snapshots().contains(preferred.snapshot());
+    Generation complete =
+        preferredAvailable
+            ? preferred
+            : catalogue.newest().isAfter(held)
+                ? local.findNewestCompleteGeneration(catalogue)
+                : null;
+    Generation newer = complete != null && complete.isAfter(held) ? complete : null;
+    if (catalogue.liveMember().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
+      cluster.commit(
+          name,
+          catalogue,
+          catalogue.withReplicaReport(member, held, newer, System.currentTimeMillis()));
+    }
+    return prepareOffer(newer);
+  }
+
+  /**
+   * Takes the writable dataset offline at a new leader's request, and returns its final snapshot
+   * for that leader to pull.
+   *
+   * @param catalogue the new leader's copy of the dataset's replicated metadata, needed because
+   *     this member may have stopped Raft already
+   */
+  Optional<OfferedGeneration> handOverToNewLeader(long epoch, DatasetCatalogue catalogue)
+      throws IOException {
+    leader.awaitApplicationsStopped(() -> epoch < cluster.epoch());
+    if (epoch < Math.max(cluster.epoch(), state.releasedToEpoch)) {
+      throw new IOException(
+          "the request comes from a former leader; another leader has taken over (the request"
+              + " has epoch "
+              + epoch
+              + ")");
+    }
+    state.releasedToEpoch = epoch;
+    state.liveEpoch = 0;
+    local.disk.recoverInterruptedOperations(epoch);
+    return prepareOffer(local.takeOfflineForNewLeader(catalogue));
+  }
+
+  private Optional<OfferedGeneration> prepareOffer(@Nullable Generation generation)
+      throws IOException {
+    return generation == null
+        ? Optional.empty()
+        : Optional.of(new OfferedGeneration(generation, local.disk.createOffer(generation.name())));
+  }
+}

@@ -1,0 +1,117 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.GenerationName;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Evidence that data is safe to delete. Every delete, rollback, prune and replace requires a valid
+ * proof, which {@link FileSystemCommand#destroy} enforces.
+ *
+ * <p>Data is safe to delete only if it exists elsewhere, is a snapshot superseded by a later one,
+ * or was named in {@code ssyncdctl data drop}. Each accepted reason has a factory method. If a
+ * proof is invalid, the driver keeps the data and reports it.
+ */
+final class SafeToDeleteProof {
+  private final String subject;
+  private final List<String> reasonsToKeep;
+
+  private SafeToDeleteProof(String subject, List<String> reasonsToKeep) {
+    this.subject = subject;
+    this.reasonsToKeep = reasonsToKeep;
+  }
+
+  /** Returns the proof for a preserved copy that an operator has requested to drop. */
+  static SafeToDeleteProof forOperatorDrop(PreservedCopyNames copyNames, String name) {
+    return new SafeToDeleteProof(name, List.of())
+        .invalidatedBy(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
+  }
+
+  /**
+   * Returns the proof for an old generation, which is valid if a later generation on this disk
+   * descends from it.
+   *
+   * @param held the dataset's snapshots on this disk, oldest first
+   */
+  static SafeToDeleteProof forSupersededSnapshot(GenerationName name, List<DatasetSnapshot> held) {
+    List<DatasetSnapshot> from =
+        held.stream().dropWhile(each -> !each.name().equals(name)).toList();
+    boolean hasSuccessor =
+        from.stream()
+            .map(DatasetSnapshot::name)
+            .anyMatch(later -> later.epoch() != 0 && later.number() > name.number());
+    boolean ambiguous =
+        !from.isEmpty()
+            && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
+    return new SafeToDeleteProof(name.snapshotName(), List.of())
+        .invalidatedBy(
+            name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
+        .invalidatedBy(!hasSuccessor, "no later snapshot of the dataset is on this disk")
+        .invalidatedBy(ambiguous, "another snapshot has the same id");
+  }
+
+  /**
+   * Returns a proof that data may be deleted because it equals a snapshot which stays on this disk.
+   *
+   * @param differs whether the data differed from that snapshot after the last possible write; true
+   *     makes the proof invalid
+   */
+  static SafeToDeleteProof forDataEqualToSnapshot(String subject, boolean differs) {
+    return new SafeToDeleteProof(subject, List.of())
+        .invalidatedBy(differs, "it has changed since its last snapshot");
+  }
+
+  /**
+   * Returns a proof that the remains of an incomplete transfer or snapshot may be deleted. No
+   * application ever wrote to that data, and its source still has it.
+   */
+  static SafeToDeleteProof forIncompleteData(String subject) {
+    return new SafeToDeleteProof(subject, List.of());
+  }
+
+  /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */
+  static SafeToDeleteProof forBookmark(String name) {
+    return new SafeToDeleteProof(name, List.of())
+        .invalidatedBy(!name.contains("#"), "it is not a ZFS bookmark");
+  }
+
+  /**
+   * Returns this proof if the condition is false. Otherwise returns an invalid proof with the given
+   * reason to keep the data.
+   */
+  SafeToDeleteProof invalidatedBy(boolean condition, String reasonToKeep) {
+    return condition ? invalidatedBy(List.of(reasonToKeep)) : this;
+  }
+
+  /**
+   * Returns a proof with additional reasons to keep the data, such as active writers. Any such
+   * reason makes the proof invalid.
+   */
+  SafeToDeleteProof invalidatedBy(List<String> more) {
+    return new SafeToDeleteProof(
+        subject, Stream.concat(reasonsToKeep.stream(), more.stream()).toList());
+  }
+
+  boolean isValid() {
+    return reasonsToKeep.isEmpty();
+  }
+
+  /**
+   * Throws with {@link DatasetException.FailureReason#REFUSED} if there is any reason to keep the
+   * data.
+   */
+  void requireValid() throws DatasetException {
+    if (!isValid()) {
+      throw DatasetException.refused(toString());
+    }
+  }
+
+  @Override
+  public String toString() {
+    return isValid()
+        ? subject + " can be destroyed"
+        : subject + " is kept because " + String.join(", and ", reasonsToKeep);
+  }
+}

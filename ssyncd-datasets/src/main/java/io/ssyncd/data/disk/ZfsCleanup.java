@@ -1,0 +1,171 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Discards the remains of incomplete ZFS transfers, and checks whether a ZFS dataset has
+ * unreplicated data that must not be destroyed.
+ */
+final class ZfsCleanup {
+  private static final Logger log = LoggerFactory.getLogger(ZfsCleanup.class);
+
+  private final ZfsPool pool;
+  private final FileSystemCommand zfs;
+
+  ZfsCleanup(ZfsPool pool) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+  }
+
+  /**
+   * Discards a dataset's partially received stream. Its snapshots and current contents are
+   * unaffected.
+   */
+  void abortReceive(ZfsDatasetInfo part) throws IOException {
+    pool.invalidateCache();
+    // A failed receive may already have removed its partial stream, or even the new dataset.
+    if (pool.exists(part.name())
+        && !pool.getProperty("receive_resume_token", part.name()).equals("-")) {
+      zfs.destroy(SafeToDeleteProof.forIncompleteData(part.name()), "receive", "-A", part.name());
+    }
+  }
+
+  /**
+   * Destroys the received datasets that were never moved from the staging area into the replica. If
+   * any of them has data that did not come from an interrupted transfer, all are kept as a
+   * preserved copy instead.
+   */
+  void discardStagedDatasets(long epoch) throws IOException {
+    if (!pool.exists(pool.incoming)) {
+      return;
+    }
+    pool.invalidateCache();
+    List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
+    Set<String> origins = pool.cloneOrigins();
+    SafeToDeleteProof proof = SafeToDeleteProof.forIncompleteData(pool.incoming);
+    for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
+      proof =
+          proof
+              .invalidatedBy(describeHeldOrClonedSnapshots(part.snapshots(), origins))
+              .invalidatedBy(findReasonsToKeepSnapshots(part.managedSnapshots(), replicaTree));
+      proof =
+          part.path().isEmpty()
+              ? proof.invalidatedBy(
+                  part.localProperties().contains("mountpoint"),
+                  "its ZFS mountpoint property has been set")
+              : proof.invalidatedBy(findUnsnapshottedChanges(part));
+    }
+    if (proof.isValid()) {
+      zfs.destroy(proof, "destroy", "-r", pool.incoming);
+    } else {
+      log.warn(
+          "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", proof);
+      pool.renameToPreservedCopy(pool.incoming, epoch);
+    }
+  }
+
+  /**
+   * Rolls a dataset back to a snapshot, provided that all later snapshots come from incomplete
+   * transfers.
+   *
+   * @return false if the dataset has other data; it is then unchanged
+   */
+  boolean rollBackIfNoDataIsLost(String dataset, SnapshotOrBookmark to) throws IOException {
+    pool.invalidateCache();
+    ZfsDatasetInfo part = pool.listTree(dataset).get(0);
+    List<SnapshotOrBookmark> laterSnapshots =
+        part.snapshots().stream().filter(each -> each.transaction() > to.transaction()).toList();
+    SafeToDeleteProof proof =
+        SafeToDeleteProof.forIncompleteData(dataset)
+            .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
+            .invalidatedBy(describeHeldOrClonedSnapshots(laterSnapshots, pool.cloneOrigins()))
+            .invalidatedBy(findUnsnapshottedChanges(part));
+    if (!proof.isValid()) {
+      log.warn("{}. ssyncd does not roll back this ZFS dataset.", proof);
+      return false;
+    }
+    zfs.destroy(proof, "rollback", "-r", to.name());
+    return true;
+  }
+
+  /**
+   * Returns the reasons why a dataset may have data that its last ssyncd snapshot lacks. Such data
+   * can also be in the ZFS intent log or in later snapshots of other tools.
+   */
+  List<String> findUnsnapshottedChanges(ZfsDatasetInfo part) throws IOException {
+    List<SnapshotOrBookmark> managedSnapshots = part.managedSnapshots();
+    if (managedSnapshots.isEmpty()) {
+      return List.of(part.name() + " is not part of any replicated snapshot");
+    }
+    if (part.isMounted()) {
+      return List.of(part.name() + " is mounted");
+    }
+    SnapshotOrBookmark last = managedSnapshots.get(managedSnapshots.size() - 1);
+    try {
+      pool.intentLogs.replayUnlessEncrypted(part);
+      return hasChangedSince(part, last)
+          ? List.of(part.name() + " has changed since " + last.name())
+          : List.of();
+    } catch (DatasetException e) {
+      if (DatasetException.reasonOf(e) != DatasetException.FailureReason.FAILED) {
+        throw e;
+      }
+      return List.of(part.name() + " cannot be compared: " + e.getMessage());
+    }
+  }
+
+  /**
+   * Returns whether a dataset's contents have changed since the given snapshot. Takes a temporary
+   * snapshot and measures the send stream between the two, because the ZFS property {@code written}
+   * also counts internal metadata updates.
+   */
+  private boolean hasChangedSince(ZfsDatasetInfo part, SnapshotOrBookmark last) throws IOException {
+    String probe = part.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
+    if (pool.exists(probe)) {
+      zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
+    }
+    if (pool.isOpenZfs() && pool.bytesWrittenSince(last.name(), part.name()) == 0) {
+      return false;
+    }
+    zfs.run("snapshot", probe);
+    boolean differs = pool.changedBytesBetween(last.name(), probe) > 0;
+    zfs.destroy(SafeToDeleteProof.forIncompleteData(probe), "destroy", probe);
+    return differs;
+  }
+
+  /**
+   * Returns one explanation for each snapshot that must be kept. Only snapshots left by an
+   * interrupted transfer may be deleted. A transfer receives the top-level dataset last, so the
+   * transfer was complete if that dataset has the snapshot.
+   */
+  private static List<String> findReasonsToKeepSnapshots(
+      List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {
+    List<String> reasonsToKeep = new ArrayList<>();
+    for (SnapshotOrBookmark each : snapshots) {
+      GenerationName name = each.generation().orElse(null);
+      if (name == null || name.epoch() == 0) {
+        reasonsToKeep.add(each.name() + " is not a snapshot that ssyncd replicates");
+      } else if (!replicaTree.isEmpty() && replicaTree.get(0).snapshot(name).isPresent()) {
+        reasonsToKeep.add(
+            each.name() + " comes from a completed transfer, not from an interrupted one");
+      }
+    }
+    return reasonsToKeep;
+  }
+
+  private static List<String> describeHeldOrClonedSnapshots(
+      List<SnapshotOrBookmark> snapshots, Set<String> origins) {
+    return snapshots.stream()
+        .filter(each -> each.held() || origins.contains(each.name()))
+        .map(each -> each.name() + " has a hold or a clone")
+        .toList();
+  }
+}

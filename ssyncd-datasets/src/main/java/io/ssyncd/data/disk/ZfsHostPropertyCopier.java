@@ -1,0 +1,82 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies host-specific properties, such as quotas and the user properties of backup tools, to a
+ * dataset that replaces another. ZFS passes them neither to a clone nor to a received dataset.
+ */
+final class ZfsHostPropertyCopier {
+  private static final Logger log = LoggerFactory.getLogger(ZfsHostPropertyCopier.class);
+
+  /**
+   * The ZFS properties that are not copied to a replacement dataset. ssyncd sets {@code canmount}
+   * itself. {@code keylocation} and {@code pbkdf2iters} apply only to a ZFS encryption root.
+   */
+  private static final Set<String> SKIPPED = Set.of("canmount", "keylocation", "pbkdf2iters");
+
+  private static final Set<String> RESERVATIONS = Set.of("reservation", "refreservation");
+  private static final Set<String> QUOTAS = Set.of("quota", "refquota");
+
+  private final FileSystemCommand zfs;
+
+  ZfsHostPropertyCopier(FileSystemCommand zfs) {
+    this.zfs = zfs;
+  }
+
+  /**
+   * Copies the properties that are set on a dataset and are not replicated. Reservations are moved,
+   * so that the pool does not reserve the space twice. The call can be repeated after a crash.
+   */
+  void transferProperties(String from, String to) throws IOException {
+    for (String name :
+        zfs.runReadOnly(
+            List.of("get", "-H", "-s", "local,received", "-o", "property", "all", from))) {
+      if (!ZfsDatasetInfo.isReplicatedProperty(name)
+          && !SKIPPED.contains(name)
+          && !name.startsWith("ssyncd:")) {
+        // Read each property with its own command, because the value of a user property can contain
+        // tabs and newlines.
+        String value =
+            String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, from)));
+        try {
+          transferProperty(name, value, from, to);
+        } catch (DatasetException e) {
+          log.warn(
+              "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
+                  + " property manually: {}",
+              name,
+              from,
+              e.getMessage());
+        }
+      }
+    }
+  }
+
+  private void transferProperty(String name, String value, String from, String to)
+      throws IOException {
+    if (value.equals("0") && (RESERVATIONS.contains(name) || QUOTAS.contains(name))) {
+      return;
+    }
+    if (!RESERVATIONS.contains(name)) {
+      zfs.run("set", name + "=" + value, to);
+      return;
+    }
+    try {
+      zfs.run("set", name + "=" + value, to);
+      zfs.run("set", name + "=none", from);
+    } catch (DatasetException e) {
+      log.debug(
+          "The pool has too little free space for the ZFS reservations of both the old and the new"
+              + " replica.",
+          e);
+      zfs.run("set", name + "=none", from);
+      zfs.run("set", name + "=" + value, to);
+    }
+  }
+}

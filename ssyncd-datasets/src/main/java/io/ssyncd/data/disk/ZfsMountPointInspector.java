@@ -1,0 +1,227 @@
+package io.ssyncd.data.disk;
+
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
+import io.ssyncd.data.Dataset;
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.disk.ZfsMountTable.Mount;
+import java.io.IOException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Inspects the mount points of a ZFS dataset, using the mount table as of this object's creation.
+ * OpenZFS mounts over a non-empty directory, which would hide the files in it.
+ */
+final class ZfsMountPointInspector {
+  private final Dataset set;
+  private final ZfsPool pool;
+  private final List<ZfsDatasetInfo> tree;
+  private final List<Mount> mounts;
+  private final List<MountPoint> points = new ArrayList<>();
+
+  /** The path at which a dataset is mounted on the leader, with symbolic links resolved. */
+  private record MountPoint(ZfsDatasetInfo part, Path path) {}
+
+  /** Determines the mount points of the replica, or of the live dataset if there is no replica. */
+  ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
+    this.set = set;
+    this.pool = pool;
+    this.tree = pool.replicaOrLiveTree();
+    this.mounts = pool.mounts.read();
+    String liveParent = ZfsPool.parentDatasetName(pool.live);
+    if (tree.isEmpty() || !pool.exists(liveParent)) {
+      return;
+    }
+    Map<String, String> planned =
+        new HashMap<>(Map.of(liveParent, pool.getProperty("mountpoint", liveParent)));
+    for (ZfsDatasetInfo part : tree) {
+      String name = pool.live + part.path();
+      String parent = ZfsPool.parentDatasetName(name);
+      String point =
+          part.localProperties().contains("mountpoint")
+              ? part.propertyValue("mountpoint")
+              : planned.getOrDefault(parent, "none") + name.substring(parent.length());
+      planned.put(name, point);
+      if (point.startsWith("/") && !part.propertyValue("canmount").equals("off")) {
+        points.add(new MountPoint(part, resolveLinks(Path.of(point))));
+      }
+    }
+  }
+
+  /** Returns the mount points that contain local files which mounting the dataset would hide. */
+  List<String> mountPointsWithStrayFiles() throws IOException {
+    List<String> strays = new ArrayList<>();
+    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
+      if (hasFiles(point, point.path(), localPath(point.path()))) {
+        strays.add(point.path().toString());
+      }
+    }
+    return strays.stream().distinct().toList();
+  }
+
+  /** Returns the reasons why the dataset could not be mounted on this host. */
+  List<String> findMountObstacles() throws IOException {
+    List<String> obstacles = new ArrayList<>();
+    String liveParent = ZfsPool.parentDatasetName(pool.live);
+    if (!pool.exists(liveParent)) {
+      obstacles.add(liveParent + " does not exist");
+    } else if (!tree.isEmpty()
+        && points.isEmpty()
+        && !tree.get(0).localProperties().contains("mountpoint")) {
+      obstacles.add(
+          "the dataset could not be mounted on this member, because its ZFS parent "
+              + liveParent
+              + " has no mount point");
+    }
+    tree.stream()
+        .filter(part -> part.propertyValue("keystatus").equals("unavailable"))
+        .findFirst()
+        .ifPresent(
+            part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
+    for (MountPoint point : findUnmountedTopLevelMountPoints()) {
+      if (!Files.exists(localPath(point.path()), NOFOLLOW_LINKS)) {
+        Path existing = point.path();
+        while (!Files.exists(localPath(existing), NOFOLLOW_LINKS) && existing.getParent() != null) {
+          existing = existing.getParent();
+        }
+        if (!Files.isDirectory(localPath(existing)) || !Files.isWritable(localPath(existing))) {
+          obstacles.add(
+              point.path() + " cannot be created, because " + existing + " is not writable");
+        }
+      }
+    }
+    obstacles.addAll(findMoveObstacles(mountPointsWithStrayFiles()));
+    return obstacles;
+  }
+
+  /**
+   * Moves local files at the mount points into preserved copies. Throws with {@link
+   * DatasetException.FailureReason#REFUSED} if some cannot be moved.
+   */
+  void preserveStrayFiles(long epoch) throws IOException {
+    List<String> strays = mountPointsWithStrayFiles();
+    List<String> immovable = findMoveObstacles(strays);
+    if (!immovable.isEmpty()) {
+      throw DatasetException.refused(String.join("; ", immovable));
+    }
+    for (String stray : strays) {
+      new ZfsPreservedCopies(pool).preserveFiles(stray, epoch);
+      // Recreate the directory that was just moved away, because the configured mount point may be
+      // a symbolic link to that directory.
+      Files.createDirectories(localPath(Path.of(stray)));
+    }
+  }
+
+  /** Returns the mount points of other file systems inside the live dataset. */
+  List<String> unreplicatedMounts() {
+    Set<String> own =
+        mounts.stream()
+            .filter(mount -> mount.belongsTo(pool.live))
+            .map(Mount::id)
+            .collect(Collectors.toSet());
+    return mounts.stream()
+        .filter(mount -> own.contains(mount.parent()) && !own.contains(mount.id()))
+        .map(mount -> Path.of(mount.point()))
+        .filter(path -> points.stream().anyMatch(point -> path.startsWith(point.path())))
+        .filter(path -> points.stream().noneMatch(point -> isKnownUnreplicated(point, path)))
+        .map(Path::toString)
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Returns the mount points that are still plain directories of the host, because their dataset is
+   * not mounted. Mount points nested below another returned mount point are omitted.
+   */
+  private List<MountPoint> findUnmountedTopLevelMountPoints() {
+    List<Path> mounted =
+        mounts.stream()
+            .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))
+            .map(mount -> Path.of(mount.point()))
+            .toList();
+    return points.stream()
+        .filter(point -> mounted.stream().noneMatch(point.path()::startsWith))
+        .filter(
+            point ->
+                points.stream()
+                    .map(MountPoint::path)
+                    .noneMatch(
+                        other -> point.path().startsWith(other) && !point.path().equals(other)))
+        .toList();
+  }
+
+  private List<String> findMoveObstacles(List<String> strays) {
+    List<String> reasons = new ArrayList<>();
+    for (String stray : strays) {
+      Path parent = Path.of(stray).getParent();
+      if (parent == null || mounts.stream().anyMatch(mount -> mount.point().equals(stray))) {
+        reasons.add("another non-empty file system is mounted at " + stray);
+      } else if (!Files.isWritable(localPath(parent))
+          || (Files.exists(localPath(Path.of(stray)))
+              && !Files.isWritable(localPath(Path.of(stray))))) {
+        reasons.add(
+            "the files in "
+                + stray
+                + " cannot be moved, because the directory is read-only or immutable");
+      }
+    }
+    return reasons;
+  }
+
+  /**
+   * Returns whether a directory tree contains any file. Empty directories do not count, because
+   * packages and earlier mounts leave them behind.
+   */
+  private boolean hasFiles(MountPoint point, Path path, Path file) throws IOException {
+    if (!Files.isDirectory(file, NOFOLLOW_LINKS)) {
+      return Files.exists(file, NOFOLLOW_LINKS);
+    }
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(file)) {
+      for (Path entry : entries) {
+        Path below = path.resolve(entry.getFileName());
+        if (!isKnownUnreplicated(point, below) && hasFiles(point, below, entry)) {
+          return true;
+        }
+      }
+      return false;
+    } catch (NoSuchFileException removedMeanwhile) {
+      return false;
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
+    }
+  }
+
+  /**
+   * Returns whether the configuration lists a path as unreplicated. Paths in a child dataset are
+   * matched by the child's ZFS name, wherever it is mounted.
+   */
+  private boolean isKnownUnreplicated(MountPoint point, Path path) {
+    return path.startsWith(point.path())
+        && set.isKnownUnreplicated("", point.part().path() + "/" + point.path().relativize(path));
+  }
+
+  private Path localPath(Path path) {
+    return pool.mounts.localPath(path.toString());
+  }
+
+  /**
+   * Resolves the symbolic links in a path that need not exist, because the mount table contains
+   * resolved paths.
+   */
+  private static Path resolveLinks(Path path) throws IOException {
+    Path parent = path.getParent();
+    return Files.exists(path) || parent == null
+        ? path.toRealPath()
+        : resolveLinks(parent).resolve(path.getFileName());
+  }
+}

@@ -1,0 +1,234 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Renames, rolls back and replaces the datasets of a ZFS replica in a crash-safe way. Each change
+ * needs several {@code zfs} commands, so the first command records the planned change in the pool.
+ * {@link #completePendingChanges} then performs the change, either immediately or after a crash.
+ */
+final class ZfsReplicaRestructurer {
+  private static final Logger log = LoggerFactory.getLogger(ZfsReplicaRestructurer.class);
+
+  /**
+   * The ZFS property that marks a replica which became a preserved copy in its entirety. Its value
+   * is {@link #LATEST} or {@link #EARLIER}.
+   */
+  private static final String REPLACED_PROPERTY = "ssyncd:replaced";
+
+  private static final String LATEST = "latest";
+  private static final String EARLIER = "earlier";
+
+  private final ZfsPool pool;
+  private final ZfsCleanup deletion;
+  private final FileSystemCommand zfs;
+  private final String rewindPrefix;
+
+  ZfsReplicaRestructurer(ZfsPool pool) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+    this.deletion = new ZfsCleanup(pool);
+    this.rewindPrefix = pool.replica + ".to-";
+  }
+
+  /**
+   * Turns the replica into a preserved copy, and clones a new replica from the given generation.
+   */
+  void rewind(GenerationName to, long epoch) throws IOException {
+    zfs.run("rename", pool.replica, rewindPrefix + to.snapshotName());
+    completePendingChanges(epoch);
+  }
+
+  /**
+   * Turns the entire replica into a preserved copy, and marks it as the most recently replaced
+   * replica.
+   */
+  void preserveEntireReplica(long epoch) throws IOException {
+    for (String earlier : listPreservedFormerReplicas()) {
+      zfs.run("set", REPLACED_PROPERTY + "=" + EARLIER, earlier);
+    }
+    zfs.run("set", REPLACED_PROPERTY + "=" + LATEST, pool.replica);
+    pool.renameToPreservedCopy(pool.replica, epoch);
+  }
+
+  /**
+   * Returns the names of the former replicas that were replaced as a whole and are kept as
+   * preserved copies until an operator drops them.
+   */
+  List<String> listPreservedFormerReplicas() throws IOException {
+    List<String> replaced = new ArrayList<>();
+    for (String name : pool.listReplicaAndCopyNames()) {
+      String dataset = pool.copies + "/" + name;
+      if (pool.copyNames.isPreservedCopyName(name)
+          && !pool.getProperty(REPLACED_PROPERTY, dataset).equals("-")) {
+        replaced.add(dataset);
+      }
+    }
+    return replaced;
+  }
+
+  /**
+   * Returns the datasets of the replica that was most recently preserved in its entirety, or an
+   * empty list if there is none.
+   */
+  List<ZfsDatasetInfo> listDatasetsOfLastReplacedReplica() throws IOException {
+    for (String dataset : listPreservedFormerReplicas()) {
+      if (pool.getProperty(REPLACED_PROPERTY, dataset).equals(LATEST)) {
+        return pool.listTree(dataset);
+      }
+    }
+    return List.of();
+  }
+
+  /**
+   * Renames the received datasets of a snapshot generation to their final paths in the replica, and
+   * moves all other datasets out of the replica.
+   *
+   * @param targetPaths maps each dataset's current name to its path in the replica
+   */
+  void renameToTargetPaths(GenerationName name, Map<String, String> targetPaths, long epoch)
+      throws IOException {
+    for (Map.Entry<String, String> part : targetPaths.entrySet()) {
+      zfs.run(
+          "set",
+          ZfsPool.TARGET_PATH_PROPERTY + "=." + part.getValue(),
+          part.getKey() + "@" + name.snapshotName());
+    }
+    zfs.run("set", ZfsPool.COMPLETE_PROPERTY + "=" + name.snapshotName(), pool.incoming);
+    completePendingChanges(epoch);
+  }
+
+  void completePendingChanges(long epoch) throws IOException {
+    for (String name : pool.listReplicaAndCopyNames()) {
+      String dataset = pool.copies + "/" + name;
+      if (dataset.startsWith(rewindPrefix)) {
+        cloneReplicaAtGeneration(
+            dataset,
+            GenerationName.fromSnapshotName(dataset.substring(rewindPrefix.length()))
+                .orElseThrow());
+        pool.renameToPreservedCopy(dataset, epoch);
+      } else if (dataset.equals(pool.incoming)) {
+        Optional<GenerationName> complete =
+            GenerationName.fromSnapshotName(pool.getProperty(ZfsPool.COMPLETE_PROPERTY, dataset));
+        if (complete.isPresent()) {
+          moveMisplacedDatasetsOutOfReplica(complete.get(), epoch);
+          moveReceivedDatasetsIntoReplica(complete.get());
+          deletion.discardStagedDatasets(epoch);
+        }
+      }
+    }
+  }
+
+  /**
+   * Clones a dataset tree at a generation to form the new replica. Each clone is promoted, so that
+   * it owns the snapshots up to its origin and can receive incremental streams.
+   */
+  private void cloneReplicaAtGeneration(String old, GenerationName at) throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(old)) {
+      String clone = pool.replica + part.path();
+      if (part.snapshot(at).isEmpty() || !pool.exists(clone.substring(0, clone.lastIndexOf('/')))) {
+        continue;
+      }
+      if (!pool.exists(clone)) {
+        List<String> command = new ArrayList<>(List.of("clone"));
+        part.replicaProperties()
+            .forEach((name, value) -> command.addAll(List.of("-o", name + "=" + value)));
+        command.addAll(List.of(part.snapshotName(at), clone));
+        zfs.run(command);
+      }
+      zfs.run("promote", clone);
+    }
+    for (ZfsDatasetInfo part : pool.listTree(old)) {
+      if (pool.exists(pool.replica + part.path())) {
+        new ZfsHostPropertyCopier(zfs).transferProperties(part.name(), pool.replica + part.path());
+      }
+    }
+  }
+
+  /**
+   * Moves out of the replica every dataset that is not at its target path, or that has an ancestor
+   * which is not.
+   */
+  private void moveMisplacedDatasetsOutOfReplica(GenerationName name, long epoch)
+      throws IOException {
+    Set<String> staying = new HashSet<>(Set.of(pool.copies));
+    Deque<ZfsDatasetInfo> leaving = new ArrayDeque<>();
+    Set<String> notInGeneration = new HashSet<>();
+    for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
+      Optional<String> targetPath = part.snapshot(name).map(SnapshotOrBookmark::targetPath);
+      if (targetPath.isEmpty()) {
+        notInGeneration.add(part.name());
+      }
+      if (targetPath.equals(Optional.of(part.path()))
+          && staying.contains(parentDatasetName(part))) {
+        staying.add(part.name());
+      } else {
+        leaving.push(part);
+      }
+    }
+    for (ZfsDatasetInfo part : leaving) {
+      if (!notInGeneration.contains(part.name())) {
+        zfs.run("rename", part.name(), pool.incoming + "/" + part.guid());
+      } else if (part.path().isEmpty()) {
+        preserveEntireReplica(epoch);
+      } else if (!notInGeneration.contains(parentDatasetName(part))) {
+        moveDeletedChildOutOfReplica(part, epoch);
+      }
+    }
+  }
+
+  /**
+   * Removes a child dataset from the replica, because the leader no longer has that child. The
+   * child is only renamed here, and snapshot pruning destroys it later. A child with local changes
+   * is kept for the operator instead.
+   */
+  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo top, long epoch) throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(top.name())) {
+      List<String> changes = deletion.findUnsnapshottedChanges(part);
+      if (!changes.isEmpty()) {
+        log.warn(
+            "ssyncd keeps {} as a preserved copy, which is not replicated, because {}.",
+            top.name(),
+            String.join(", and ", changes));
+        pool.renameToPreservedCopy(top.name(), epoch);
+        return;
+      }
+    }
+    zfs.run(
+        "rename",
+        top.name(),
+        pool.copies
+            + "/"
+            + pool.copyNames.newRemovedChildName(epoch, pool.listReplicaAndCopyNames()));
+  }
+
+  private void moveReceivedDatasetsIntoReplica(GenerationName name) throws IOException {
+    SortedMap<String, String> byTargetPath = new TreeMap<>();
+    for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
+      part.snapshot(name)
+          .map(SnapshotOrBookmark::targetPath)
+          .ifPresent(targetPath -> byTargetPath.put(targetPath, part.name()));
+    }
+    for (Map.Entry<String, String> part : byTargetPath.entrySet()) {
+      zfs.run("rename", part.getValue(), pool.replica + part.getKey());
+    }
+  }
+
+  private static String parentDatasetName(ZfsDatasetInfo part) {
+    return part.name().substring(0, part.name().lastIndexOf('/'));
+  }
+}

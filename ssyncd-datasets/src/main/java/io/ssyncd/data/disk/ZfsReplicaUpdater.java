@@ -1,0 +1,410 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetException.FailureReason;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Updates a ZFS replica and its child datasets to a snapshot pulled from another member.
+ *
+ * <p>Existing datasets are matched by GUID and updated in place. New datasets are received into a
+ * staging area. The top-level dataset is received last, and datasets are renamed only after that.
+ * The previous snapshot therefore stays usable until the new one is complete.
+ */
+final class ZfsReplicaUpdater {
+  private static final Logger log = LoggerFactory.getLogger(ZfsReplicaUpdater.class);
+  private static final Pattern PATH = Pattern.compile("(/[A-Za-z0-9_.: -]+)*");
+
+  /**
+   * The maximum number of attempts if another tool keeps taking a snapshot just as a stream ends.
+   */
+  private static final int MAX_ATTEMPTS = 4;
+
+  /**
+   * The maximum number of former replicas kept as preserved copies. At this limit, a failing
+   * incremental transfer is no longer replaced by a full transfer, which could fill the pool.
+   */
+  private static final int MAX_REPLACED_COPIES = 2;
+
+  private final ZfsPool pool;
+  private final FileSystemCommand zfs;
+  private final ZfsReplicaRestructurer layout;
+  private final ZfsCleanup deletion;
+  private final GenerationName name;
+  private final SnapshotOffer from;
+  private final List<SnapshotOffer.Part> offered;
+  private final long epoch;
+
+  /**
+   * The names of the local datasets that need a full transfer instead of an incremental one. ZFS
+   * rejects an incremental stream if the receiving dataset once had large blocks and the sending
+   * dataset never had any. That happens on failback after the large files were deleted.
+   */
+  private final Set<String> needsFullCopy = ConcurrentHashMap.newKeySet();
+
+  /**
+   * The planned transfer of one offered dataset.
+   *
+   * @param into the name of the receiving dataset
+   * @param target the existing receiving dataset; null if it is new
+   * @param base the GUID of the incremental base snapshot; empty for a full transfer
+   */
+  private record Transfer(
+      SnapshotOffer.Part part, String into, @Nullable ZfsDatasetInfo target, String base) {}
+
+  ZfsReplicaUpdater(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
+    this.pool = pool;
+    this.zfs = pool.zfs;
+    this.layout = new ZfsReplicaRestructurer(pool);
+    this.deletion = new ZfsCleanup(pool);
+    this.name = name;
+    this.from = from;
+    this.offered = from.parts();
+    this.epoch = epoch;
+  }
+
+  void run() throws IOException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        attemptPull();
+        return;
+      } catch (ZfsStreamReceiver.SnapshotRaceException e) {
+        if (attempt == MAX_ATTEMPTS) {
+          throw e;
+        }
+        log.info("Retrying the ZFS transfer, because {}.", e.getMessage());
+      }
+    }
+  }
+
+  private void attemptPull() throws IOException {
+    pool.invalidateCache();
+    validateOffer();
+    try {
+      resumeInterruptedReceives();
+      transferWithFullCopyFallback();
+    } catch (DatasetException e) {
+      if (DatasetException.reasonOf(e) == FailureReason.FULL) {
+        discardPartialTransfers(pool, epoch);
+      }
+      List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
+      Optional<SnapshotOrBookmark> common =
+          replicaTree.isEmpty()
+              ? Optional.empty()
+              : newestCommonSnapshot(replicaTree.get(0), offered.get(0));
+      if (DatasetException.reasonOf(e) != FailureReason.BASE_DIFFERS || common.isEmpty()) {
+        throw e;
+      }
+      log.warn(
+          "The ZFS replica was modified locally. ssyncd keeps it as a preserved copy and no longer"
+              + " uses it as the replica: {}",
+          e.getMessage());
+      discardPartialTransfers(pool, epoch);
+      layout.rewind(common.get().generation().orElseThrow(), epoch);
+      transferWithFullCopyFallback();
+    }
+  }
+
+  /**
+   * Destroys the new datasets and partial streams of generations whose transfer never completed.
+   */
+  static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
+    // Finish interrupted renames first. A rename can temporarily move child datasets of the replica
+    // into the staging dataset, which this method is about to destroy.
+    new ZfsReplicaRestructurer(pool).completePendingChanges(epoch);
+    ZfsCleanup deletion = new ZfsCleanup(pool);
+    for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
+      deletion.abortReceive(part);
+    }
+    deletion.discardStagedDatasets(epoch);
+  }
+
+  private void validateOffer() throws IOException {
+    if (!offered.stream()
+        .allMatch(part -> PATH.matcher(part.path()).matches() && part.id().matches("\\d+"))) {
+      throw DatasetException.refused(
+          "the dataset uses ZFS on this member, but not on the sending member");
+    }
+    if (offered.stream().anyMatch(part -> part.properties().containsKey(ZfsOffer.ENCRYPTED))
+        && pool.getProperty("encryption", pool.copies).equals("off")) {
+      throw DatasetException.refused("the dataset is encrypted, but " + pool.copies + " is not");
+    }
+  }
+
+  private void resumeInterruptedReceives() throws IOException {
+    for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
+      try {
+        SnapshotOffer.StreamRequest rest =
+            new SnapshotOffer.StreamRequest("", "", part.propertyValue("receive_resume_token"));
+        new ZfsStreamReceiver(pool, from, rest).receiveIncremental(part);
+      } catch (
+          DatasetException
+              // Restart the transfer from the beginning only if zfs send or zfs receive failed
+              // (DatasetException). A broken connection throws a different IOException, and that
+              // transfer is resumed later.
+              e) {
+        log.warn(
+            "Cannot resume the transfer of {}. Restarting it from the beginning: {}",
+            part.name(),
+            e.getMessage());
+        deletion.abortReceive(part);
+      }
+    }
+  }
+
+  private void transferWithFullCopyFallback() throws IOException {
+    int known = needsFullCopy.size();
+    try {
+      planAndRunTransfers();
+    } catch (DatasetException e) {
+      if (needsFullCopy.size() == known) {
+        throw e;
+      }
+      log.warn(
+          "The incremental ZFS transfer failed. Pulling a full copy instead: {}", e.getMessage());
+      transferWithFullCopyFallback();
+    }
+  }
+
+  private void planAndRunTransfers() throws IOException {
+    List<ZfsDatasetInfo> replicaTree = rollBackReplicaToCommonSnapshot();
+    List<ZfsDatasetInfo> incoming = pool.listTree(pool.incoming);
+    Map<String, ZfsDatasetInfo> byGuid = new HashMap<>();
+    Stream.concat(replicaTree.stream(), incoming.stream())
+        .filter(part -> !needsFullCopy.contains(part.name()))
+        .forEach(part -> part.managedSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
+    List<Transfer> transfers = new ArrayList<>();
+    for (SnapshotOffer.Part part : offered) {
+      transfers.add(planTransfer(part, byGuid));
+    }
+    if (!replicaTree.isEmpty()
+        && transfers.get(0).target() == null
+        && offered.get(0).bases().isEmpty()) {
+      checkPreservedReplicaLimit();
+    }
+    boolean inPlace =
+        incoming.isEmpty()
+            && replicaTree.size() == offered.size()
+            && transfers.stream()
+                .allMatch(each -> each.into().equals(pool.replica + each.part().path()));
+    if (!inPlace && incoming.isEmpty()) {
+      zfs.run("create", pool.incoming);
+    }
+    receiveConcurrently(transfers.subList(1, transfers.size()));
+    receive(transfers.get(0));
+    Map<String, SnapshotOffer.Part> received =
+        transfers.stream().collect(Collectors.toMap(Transfer::into, Transfer::part));
+    Map<String, String> targetPaths = new TreeMap<>();
+    for (ZfsDatasetInfo part : inPlace ? replicaTree : listReplicaAndStagedDatasets(pool)) {
+      SnapshotOffer.Part original = received.get(part.name());
+      if (original != null) {
+        setProperties(part, original.properties());
+        targetPaths.put(part.name(), original.path());
+      }
+    }
+    if (!inPlace) {
+      transferHostProperties(
+          replicaTree.isEmpty() ? layout.listDatasetsOfLastReplacedReplica() : replicaTree,
+          targetPaths);
+      layout.renameToTargetPaths(name, targetPaths, epoch);
+    }
+  }
+
+  /**
+   * Throws if too many former replicas are preserved, because a recurring failure would otherwise
+   * fill the pool with full copies.
+   */
+  private void checkPreservedReplicaLimit() throws IOException {
+    List<String> replaced = layout.listPreservedFormerReplicas();
+    if (replaced.size() >= MAX_REPLACED_COPIES) {
+      throw DatasetException.refused(
+          "ssyncd does not pull another full copy while the preserved copies "
+              + String.join(" and ", replaced)
+              + " exist, because repeated full copies could fill the pool. Remove them with"
+              + " ssyncdctl data drop");
+    }
+  }
+
+  /**
+   * Copies the host-specific properties of each replaced dataset to its newly received replacement.
+   *
+   * @param targetPaths maps each dataset's current name to its path in the replica
+   */
+  private void transferHostProperties(List<ZfsDatasetInfo> old, Map<String, String> targetPaths)
+      throws IOException {
+    for (ZfsDatasetInfo part : old) {
+      for (Map.Entry<String, String> targetPath : targetPaths.entrySet()) {
+        if (!targetPaths.containsKey(part.name())
+            && targetPath.getKey().startsWith(pool.incoming + "/")
+            && targetPath.getValue().equals(part.path())) {
+          new ZfsHostPropertyCopier(zfs).transferProperties(part.name(), targetPath.getKey());
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns the replica's datasets, after rewinding them to the newest generation that the sender
+   * also has. This avoids a full copy if the sender has lost the replica's newest generation.
+   */
+  private List<ZfsDatasetInfo> rollBackReplicaToCommonSnapshot() throws IOException {
+    List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
+    Optional<SnapshotOrBookmark> common =
+        replicaTree.isEmpty()
+            ? Optional.empty()
+            : newestCommonSnapshot(replicaTree.get(0), offered.get(0));
+    if (common.isEmpty()
+        || replicaTree.get(0).snapshotsAfter(common.get()).stream()
+            .allMatch(each -> each.generation().isEmpty())) {
+      return replicaTree;
+    }
+    layout.rewind(common.get().generation().orElseThrow(), epoch);
+    return pool.listTree(pool.replica);
+  }
+
+  private Transfer planTransfer(SnapshotOffer.Part part, Map<String, ZfsDatasetInfo> byGuid)
+      throws IOException {
+    List<ZfsDatasetInfo> related =
+        Stream.concat(Stream.of(part.id()), part.bases().stream())
+            .map(byGuid::get)
+            .filter(Objects::nonNull)
+            .distinct()
+            .toList();
+    for (ZfsDatasetInfo own : related) {
+      SnapshotOrBookmark base = newestCommonSnapshot(own, part).orElseThrow();
+      if (own.snapshotsAfter(base).stream().allMatch(each -> each.generation().isEmpty())) {
+        return new Transfer(part, own.name(), own, base.guid());
+      }
+      if (deletion.rollBackIfNoDataIsLost(own.name(), base)) {
+        return new Transfer(part, own.name(), pool.listTree(own.name()).get(0), base.guid());
+      }
+    }
+    return new Transfer(part, pool.incoming + "/" + part.id(), null, "");
+  }
+
+  private static Optional<SnapshotOrBookmark> newestCommonSnapshot(
+      ZfsDatasetInfo own, SnapshotOffer.Part other) {
+    return own.managedSnapshots().stream()
+        .filter(each -> other.canUpdateIncrementallyFrom(each.guid()))
+        .reduce((older, newer) -> newer);
+  }
+
+  /**
+   * Runs transfers in parallel. No further transfer starts after a failure, and none is running
+   * when this method returns.
+   */
+  private void receiveConcurrently(List<Transfer> transfers) throws IOException {
+    List<IOException> failures = new CopyOnWriteArrayList<>();
+    ExecutorService threads =
+        Executors.newFixedThreadPool(
+            from.maxConcurrentStreams(), task -> Threads.newThread("data-receive", task));
+    try {
+      CompletableFuture.allOf(
+              transfers.stream()
+                  .map(
+                      each ->
+                          CompletableFuture.runAsync(
+                              () -> {
+                                try {
+                                  if (failures.isEmpty()) {
+                                    receive(each);
+                                  }
+                                } catch (IOException e) {
+                                  failures.add(e);
+                                }
+                              },
+                              threads))
+                  .toArray(CompletableFuture[]::new))
+          .join();
+    } finally {
+      threads.shutdown();
+    }
+    if (!failures.isEmpty()) {
+      throw failures.get(0);
+    }
+  }
+
+  private void receive(Transfer transfer) throws IOException {
+    if (transfer.base().equals(transfer.part().id())) {
+      return;
+    }
+    try {
+      ZfsStreamReceiver receive =
+          new ZfsStreamReceiver(
+              pool,
+              from,
+              new SnapshotOffer.StreamRequest(transfer.part().path(), transfer.base(), ""));
+      if (transfer.target() == null) {
+        receive.receiveFull(transfer.into());
+      } else {
+        receive.receiveIncremental(transfer.target());
+      }
+    } catch (DatasetException e) {
+      if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
+        needsFullCopy.add(transfer.into());
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Applies the replicated properties. Sets {@code canmount} first, so that setting a mount point
+   * does not mount the dataset.
+   */
+  private void setProperties(ZfsDatasetInfo part, Map<String, String> wanted) throws IOException {
+    String canMount = "off".equals(wanted.get("canmount")) ? "off" : "noauto";
+    if (!part.propertyValue("canmount").equals(canMount)) {
+      zfs.run("set", "canmount=" + canMount, part.name());
+    }
+    Map<String, String> present = part.replicaProperties();
+    for (String property : part.values().keySet()) {
+      String value = wanted.get(property);
+      if (ZfsDatasetInfo.isReplicatedProperty(property)
+          && !Objects.equals(value, present.get(property))) {
+        zfs.run(
+            value == null
+                ? List.of("inherit", property, part.name())
+                : List.of("set", property + "=" + value, part.name()));
+      }
+    }
+  }
+
+  private static List<ZfsDatasetInfo> listDatasetsWithInterruptedReceive(ZfsPool pool)
+      throws IOException {
+    return pool.isOpenZfs()
+        ? listReplicaAndStagedDatasets(pool).stream()
+            .filter(part -> !part.propertyValue("receive_resume_token").isEmpty())
+            .toList()
+        : List.of();
+  }
+
+  private static List<ZfsDatasetInfo> listReplicaAndStagedDatasets(ZfsPool pool)
+      throws IOException {
+    return Stream.concat(
+            pool.listTree(pool.replica).stream(), pool.listTree(pool.incoming).stream())
+        .toList();
+  }
+}

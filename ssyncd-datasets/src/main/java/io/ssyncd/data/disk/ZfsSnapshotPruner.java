@@ -1,0 +1,208 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
+import io.ssyncd.data.GenerationName;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Destroys old generations of a ZFS dataset, together with the bookmarks and removed child datasets
+ * that are no longer needed.
+ */
+final class ZfsSnapshotPruner {
+  private static final Logger log = LoggerFactory.getLogger(ZfsSnapshotPruner.class);
+
+  private final ZfsPool pool;
+  private final List<ZfsDatasetInfo> tree;
+  private final List<DatasetSnapshot> localSnapshots;
+  private final @Nullable UnchangedSnapshot duplicate;
+
+  /**
+   * The names of the snapshots that have ZFS clones, and therefore must not be destroyed. For
+   * example, ssyncd keeps unreplicated data for the operator in such clones.
+   */
+  private final Set<String> origins;
+
+  /** A new snapshot whose data was found to equal that of the previous snapshot, {@code base}. */
+  record UnchangedSnapshot(GenerationName name, GenerationName base) {}
+
+  /**
+   * Creates a pruning run. The caller must have just invalidated the pool's cached listings, so
+   * that all deletion proofs use current data.
+   */
+  ZfsSnapshotPruner(
+      ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)
+      throws IOException {
+    this.pool = pool;
+    this.tree = pool.replicaOrLiveTree();
+    this.localSnapshots = localSnapshots;
+    this.duplicate = duplicate;
+    this.origins = pool.cloneOrigins();
+  }
+
+  /**
+   * Destroys the obsolete snapshot generations, and leaves bookmarks for those that other members
+   * need as incremental bases. See {@link io.ssyncd.data.DatasetDriver#pruneSnapshots}.
+   */
+  void run(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+    if (tree.isEmpty()) {
+      return;
+    }
+    Set<GenerationName> retained = collectGenerationNames(tree.subList(0, 1));
+    retained.removeAll(obsolete);
+    long newest = retained.stream().mapToLong(GenerationName::number).max().orElse(0);
+    List<GenerationName> oldestFirst = new ArrayList<>(collectGenerationNames(tree));
+    oldestFirst.sort(Comparator.comparingLong(GenerationName::number));
+    for (GenerationName name : oldestFirst) {
+      // Also prune old snapshots that exist on child datasets but not on the top-level dataset. An
+      // interrupted transfer left them behind, and a later transfer has superseded them.
+      if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
+        SafeToDeleteProof proof = deletionProofFor(name);
+        if (proof.isValid()) {
+          destroy(name, proof, bases.contains(name) && pool.isOpenZfs());
+        } else {
+          new ZfsPreservedCopies(pool).preserveSnapshots(tree, name, proof);
+        }
+      }
+    }
+    for (SnapshotOrBookmark bookmark :
+        tree.stream().flatMap(part -> part.bookmarks().stream()).toList()) {
+      if (bookmark.generation().filter(name -> !bases.contains(name)).isPresent()) {
+        pool.zfs.destroy(
+            SafeToDeleteProof.forBookmark(bookmark.name()), "destroy", bookmark.name());
+      }
+    }
+    for (String name :
+        pool.listReplicaAndCopyNames().stream()
+            .filter(pool.copyNames::isRemovedChildName)
+            .toList()) {
+      pool.invalidateCache();
+      List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
+      if (hasOnlyManagedSnapshots(deleted)
+          && Collections.disjoint(collectGenerationNames(deleted), retained)
+          && deleted.stream()
+              .flatMap(part -> part.snapshots().stream())
+              .noneMatch(each -> origins.contains(each.name()))) {
+        destroyRemovedChild(deleted);
+      }
+    }
+  }
+
+  private SafeToDeleteProof deletionProofFor(GenerationName name) {
+    if (duplicate != null && duplicate.name().equals(name)) {
+      GenerationName base = duplicate.base();
+      return SafeToDeleteProof.forDataEqualToSnapshot(
+          name.snapshotName(),
+          tree.stream()
+              .anyMatch(part -> part.snapshot(name).isPresent() && part.snapshot(base).isEmpty()));
+    }
+    return tree.get(0).snapshot(name).isPresent()
+        ? SafeToDeleteProof.forSupersededSnapshot(name, localSnapshots)
+        : deletionProofForChildOnlyGeneration(name);
+  }
+
+  /**
+   * Returns the proof that a snapshot generation is safe to delete, for a generation that only
+   * child datasets have. The proof is valid if a later snapshot on this disk supersedes the
+   * generation.
+   */
+  private SafeToDeleteProof deletionProofForChildOnlyGeneration(GenerationName name) {
+    List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
+    line.addAll(localSnapshots);
+    return SafeToDeleteProof.forSupersededSnapshot(name, line);
+  }
+
+  /**
+   * Destroys the local replica of a child dataset that was deleted on the leader. If the replica
+   * has unreplicated data, it is kept as a preserved copy instead.
+   */
+  private void destroyRemovedChild(List<ZfsDatasetInfo> parts) throws IOException {
+    String top = parts.get(0).name();
+    GenerationName last =
+        Collections.max(
+            collectGenerationNames(parts), Comparator.comparingLong(GenerationName::number));
+    SafeToDeleteProof proof =
+        deletionProofForChildOnlyGeneration(last)
+            .invalidatedBy(
+                collectGenerationNames(parts).stream().anyMatch(each -> each.epoch() == 0),
+                "it has a snapshot that ssyncd never registered for replication");
+    for (ZfsDatasetInfo part : parts) {
+      proof = proof.invalidatedBy(new ZfsCleanup(pool).findUnsnapshottedChanges(part));
+    }
+    if (proof.isValid()) {
+      destroyUnlessHeld(top, proof);
+    } else {
+      log.warn("{} becomes a preserved copy: {}.", top, proof);
+      pool.renameToPreservedCopy(top, last.epoch());
+    }
+  }
+
+  /**
+   * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
+   */
+  static boolean hasOnlyManagedSnapshots(List<ZfsDatasetInfo> parts) {
+    return parts.stream()
+        .allMatch(
+            part ->
+                !part.managedSnapshots().isEmpty()
+                    && part.managedSnapshots().equals(part.snapshots()));
+  }
+
+  private void destroy(GenerationName name, SafeToDeleteProof proof, boolean leaveBookmark)
+      throws IOException {
+    if (tree.stream().anyMatch(part -> origins.contains(part.snapshotName(name)))) {
+      return;
+    }
+    for (ZfsDatasetInfo part : tree) {
+      String bookmark = part.name() + "#" + name.snapshotName();
+      if (leaveBookmark
+          && part.snapshot(name).isPresent()
+          && part.bookmarks().stream().noneMatch(each -> each.name().equals(bookmark))) {
+        pool.zfs.run("bookmark", part.snapshotName(name), bookmark);
+      }
+    }
+    List<String> done = new ArrayList<>();
+    for (ZfsDatasetInfo part :
+        // Run a separate recursive destroy for each subtree that has the snapshot, because "zfs
+        // destroy -r" on zfs-fuse does not recurse from a dataset that lacks the snapshot.
+        tree) {
+      if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
+        destroyUnlessHeld(part.snapshotName(name), proof);
+        done.add(part.name() + "/");
+      }
+    }
+  }
+
+  /**
+   * Destroys a snapshot or dataset recursively. If a backup tool or a running transfer holds it, it
+   * is skipped until a later run.
+   */
+  private void destroyUnlessHeld(String target, SafeToDeleteProof proof) throws IOException {
+    try {
+      pool.zfs.destroy(proof, "destroy", "-r", target);
+    } catch (DatasetException e) {
+      if (DatasetException.reasonOf(e) != DatasetException.FailureReason.BUSY) {
+        throw e;
+      }
+      log.debug("{} is held or in use, so it will be destroyed later.", target, e);
+    }
+  }
+
+  private static Set<GenerationName> collectGenerationNames(List<ZfsDatasetInfo> parts) {
+    return parts.stream()
+        .flatMap(part -> part.snapshots().stream())
+        .flatMap(each -> each.generation().stream())
+        .collect(Collectors.toCollection(HashSet::new));
+  }
+}

@@ -1,0 +1,192 @@
+package io.ssyncd.data.disk;
+
+import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Receives one ZFS send stream into a local dataset.
+ *
+ * <p>Another tool may snapshot the dataset during the transfer, for example with a recursive
+ * snapshot of the pool. ZFS then rejects an incremental stream when the stream ends. {@code receive
+ * -F} would avoid the rejection, but would silently destroy local changes. This class therefore
+ * holds back the stream's last byte, and first destroys the new snapshots that are identical to the
+ * last replicated snapshot.
+ */
+final class ZfsStreamReceiver {
+  private static final Logger log = LoggerFactory.getLogger(ZfsStreamReceiver.class);
+
+  private final ZfsPool pool;
+  private final SnapshotOffer from;
+  private final SnapshotOffer.StreamRequest request;
+
+  /**
+   * The target's snapshots at the moment when the stream's last byte was written; null before that.
+   */
+  private @Nullable List<String> snapshotsAtStreamEnd;
+
+  /**
+   * The reason why a snapshot that blocks the transfer could not be destroyed; null if there is
+   * none.
+   */
+  private @Nullable String blockingSnapshotReason;
+
+  /**
+   * Thrown if another tool took a snapshot just before the stream ended. A retry suffices; no full
+   * copy is needed.
+   */
+  static final class SnapshotRaceException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    SnapshotRaceException(String dataset, DatasetException cause) {
+      super(
+          "another tool took a snapshot of " + dataset + " just as a transfer was finishing",
+          cause);
+    }
+  }
+
+  ZfsStreamReceiver(ZfsPool pool, SnapshotOffer from, SnapshotOffer.StreamRequest request) {
+    this.pool = pool;
+    this.from = from;
+    this.request = request;
+  }
+
+  /**
+   * Receives a full stream. Other tools cannot interfere, because a recursive snapshot skips a
+   * dataset that is still incomplete.
+   */
+  void receiveFull(String dataset) throws IOException {
+    pool.zfs.runWithInput(buildReceiveArguments(dataset), to -> from.writeSendStream(request, to));
+  }
+
+  /** Receives an incremental stream, or resumes an interrupted full or incremental stream. */
+  void receiveIncremental(ZfsDatasetInfo target) throws IOException {
+    if (target.managedSnapshots().isEmpty()) {
+      receiveFull(target.name());
+      return;
+    }
+    // Replay the ZFS intent log first. If the log contains writes, ZFS then rejects the incoming
+    // stream instead of silently discarding those writes.
+    pool.intentLogs.replayIfNotYetReplayed(target);
+    try {
+      pool.zfs.runWithInput(
+          buildReceiveArguments(target.name()),
+          to -> {
+            LastByteDelayingStream stream = new LastByteDelayingStream(to);
+            from.writeSendStream(request, stream);
+            to.flush();
+            destroyNewSnapshots(target);
+            stream.writeDelayedByte();
+          });
+    } catch (DatasetException e) {
+      if (blockingSnapshotReason != null) {
+        throw new DatasetException(
+            DatasetException.FailureReason.FAILED,
+            "another tool took a snapshot during the transfer, so ZFS rejects the transfer. Exclude"
+                + " "
+                + pool.copies
+                + " from that tool's snapshots. Details: "
+                + blockingSnapshotReason);
+      }
+      if (snapshotsAtStreamEnd != null
+          && !snapshotsAtStreamEnd.containsAll(listSnapshotNames(target))) {
+        throw new SnapshotRaceException(target.name(), e);
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at a
+   * snapshot that cannot be destroyed, such as the one that ZFS uses as the origin of the running
+   * receive's temporary clone.
+   */
+  private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
+    List<SnapshotOrBookmark> earlier =
+        request.token().isEmpty() ? target.snapshots() : target.managedSnapshots();
+    Set<String> known = earlier.stream().map(SnapshotOrBookmark::name).collect(Collectors.toSet());
+    String base = target.managedSnapshots().get(target.managedSnapshots().size() - 1).name();
+    List<String> present = listSnapshotNames(target);
+    int count = present.size();
+    while (present.indexOf(base) >= 0
+        && !known.contains(present.get(count - 1))
+        && destroyIfIdentical(present.get(count - 1), base)) {
+      count--;
+    }
+    snapshotsAtStreamEnd = present.subList(0, count);
+  }
+
+  private boolean destroyIfIdentical(String snapshot, String base) throws IOException {
+    try {
+      SafeToDeleteProof proof =
+          SafeToDeleteProof.forDataEqualToSnapshot(
+              snapshot, pool.changedBytesBetween(base, snapshot) > 0);
+      pool.zfs.destroy(proof, "destroy", snapshot);
+      log.info(
+          "Destroyed the snapshot {}, which was identical to {} and blocked a transfer.",
+          snapshot,
+          base);
+      return true;
+    } catch (DatasetException e) {
+      log.debug("Could not destroy the snapshot {}, so it is kept.", snapshot, e);
+      if (!String.valueOf(e.getMessage()).contains("clone")) {
+        blockingSnapshotReason = e.getMessage();
+      }
+      return false;
+    }
+  }
+
+  /** Returns the names of a dataset's snapshots, oldest first, from a fresh listing. */
+  private List<String> listSnapshotNames(ZfsDatasetInfo part) throws IOException {
+    return pool.zfs.runReadOnly(
+        List.of("list", "-H", "-o", "name", "-t", "snapshot", "-d", "1", part.name()));
+  }
+
+  private List<String> buildReceiveArguments(String dataset) throws IOException {
+    return List.of("receive", pool.isOpenZfs() ? "-us" : "-u", dataset);
+  }
+
+  private static final class LastByteDelayingStream extends OutputStream {
+    private final OutputStream to;
+    private int last = -1;
+
+    LastByteDelayingStream(OutputStream to) {
+      this.to = to;
+    }
+
+    @Override
+    public void write(int value) throws IOException {
+      writeDelayedByte();
+      last = value & 0xff;
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      if (length > 0) {
+        writeDelayedByte();
+        to.write(bytes, offset, length - 1);
+        last = bytes[offset + length - 1] & 0xff;
+      }
+    }
+
+    @Override
+    public void flush() throws IOException {
+      to.flush();
+    }
+
+    void writeDelayedByte() throws IOException {
+      if (last >= 0) {
+        to.write(last);
+        last = -1;
+      }
+    }
+  }
+}

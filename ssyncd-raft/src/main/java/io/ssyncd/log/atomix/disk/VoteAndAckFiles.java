@@ -1,0 +1,78 @@
+package io.ssyncd.log.atomix.disk;
+
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.io.DiskErrors;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The files that store this member's votes and acknowledgements across restarts.
+ *
+ * @param votes the last vote
+ * @param acks the last acknowledged log index
+ */
+public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(VoteAndAckFiles.class);
+
+  /**
+   * Opens both files, and creates them if the directory has no Raft log yet.
+   *
+   * @param directory the log directory
+   * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
+   */
+  public static VoteAndAckFiles open(Path directory) throws LogRefusedException {
+    requireFileIfLogExists(directory, VoteLedger.FILE);
+    requireFileIfLogExists(directory, AckLedger.FILE);
+    VoteLedger votes = VoteLedger.open(directory);
+    try {
+      return new VoteAndAckFiles(votes, AckLedger.open(directory));
+    } catch (LogRefusedException e) {
+      closeQuietly(votes);
+      throw e;
+    }
+  }
+
+  /**
+   * Throws if the vote file or acknowledgement file with this name is missing although log segments
+   * exist. Both files are created before the first segment, so a missing file means that data was
+   * lost.
+   */
+  private static void requireFileIfLogExists(Path directory, String name)
+      throws LogRefusedException {
+    try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
+      if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
+        throw new LogRefusedException(
+            directory.resolve(name)
+                + " is missing although a Raft log exists. This member cannot start without the"
+                + " record of its votes and acknowledgements. "
+                + RejoinInstructions.formatForLogDirectory(directory));
+      }
+    } catch (IOException e) {
+      throw new LogRefusedException(
+          "Cannot read the Raft log directory " + directory + ": " + e, e);
+    }
+  }
+
+  /** Returns the highest term in which this member voted or acknowledged an entry. */
+  public long highestTerm() {
+    return Math.max(votes.term(), acks.term());
+  }
+
+  @Override
+  public void close() {
+    closeQuietly(votes);
+    closeQuietly(acks);
+  }
+
+  private static void closeQuietly(AutoCloseable ledger) {
+    try {
+      ledger.close();
+    } catch (Exception e) {
+      log.warn("Cannot close the file that records this member's votes or acknowledgements.", e);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.ssyncd.log.atomix.base.LastContactTracker;
+
+/**
+ * Periodically advances the leader's commit index to the last entry that a majority has stored
+ * (Raft paper, section 5.3).
+ *
+ * <p>Atomix advances the commit index only when a follower acknowledges new entries, and not on
+ * heartbeat responses. In a new cluster, Atomix also accepts no requests until the first entry is
+ * committed. One lost acknowledgement of that entry would therefore block the cluster forever.
+ *
+ * <p>Also reports commit progress to {@link LastContactTracker}. Runs on the Raft thread.
+ */
+public final class CommitIndexAdvancer {
+  private final RaftContext context;
+  private final LastContactTracker lastContact;
+  private final LeaderAppenderAccess appends;
+
+  public CommitIndexAdvancer(
+      RaftContext context, LastContactTracker lastContact, LeaderAppenderAccess appends) {
+    this.context = context;
+    this.lastContact = lastContact;
+    this.appends = appends;
+  }
+
+  public void advanceCommitIndex() {
+    if (context.getRole() != RaftServer.Role.LEADER) {
+      return;
+    }
+    if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
+      appends.commitReplicatedEntries();
+    }
+    lastContact.recordOwnCommitAsLeader(context.getTerm(), context.getCommitIndex());
+  }
+}

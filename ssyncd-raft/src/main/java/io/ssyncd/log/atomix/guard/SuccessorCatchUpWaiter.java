@@ -1,0 +1,71 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.ssyncd.log.atomix.base.RequestTimeout;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Delays a leadership transfer until the successor has the leader's complete log (Ongaro's
+ * dissertation, section 3.10). Atomix waits only for a majority. A successor that lacks the latest
+ * entry could then lose the election (Raft paper, section 5.4.1), leaving a different leader or
+ * none.
+ */
+final class SuccessorCatchUpWaiter {
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
+
+  private final RaftContext context;
+
+  SuccessorCatchUpWaiter(RaftContext context) {
+    this.context = context;
+  }
+
+  /**
+   * Returns how long the leader waits for its successor to catch up. This is shorter than the
+   * timeout of the successor's transfer request ({@link RequestTimeout}), so that the leader never
+   * steps down for a successor that has stopped waiting.
+   */
+  static Duration catchUpTimeout(Duration electionTimeout) {
+    return RequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
+  }
+
+  /**
+   * Completes with true once the successor has all entries that the leader had at this call, or
+   * immediately if this member is not the leader. Completes with false after a timeout. May be
+   * called from any thread.
+   */
+  CompletableFuture<Boolean> awaitCatchUp(MemberId successor) {
+    CompletableFuture<Boolean> caughtUp = new CompletableFuture<>();
+    context
+        .getThreadContext()
+        .execute(
+            () -> {
+              long lastIndex = context.getLogWriter().getLastIndex();
+              long timeoutNanos = catchUpTimeout(context.getElectionTimeout()).toNanos();
+              pollMatchIndex(successor, lastIndex, System.nanoTime() + timeoutNanos, caughtUp);
+            });
+    return caughtUp;
+  }
+
+  private void pollMatchIndex(
+      MemberId successor, long lastIndex, long deadlineNanos, CompletableFuture<Boolean> caughtUp) {
+    RaftMemberContext state = context.getCluster().getMemberState(successor);
+    if (context.getRole() != RaftServer.Role.LEADER
+        || state == null
+        || state.getMatchIndex() >= lastIndex) {
+      caughtUp.complete(true);
+    } else if (System.nanoTime() - deadlineNanos >= 0) {
+      caughtUp.complete(false);
+    } else {
+      var unused =
+          context
+              .getThreadContext()
+              .schedule(
+                  POLL_INTERVAL,
+                  () -> pollMatchIndex(successor, lastIndex, deadlineNanos, caughtUp));
+    }
+  }
+}

@@ -1,0 +1,97 @@
+package io.ssyncd.log.atomix.server;
+
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.guard.ConfigurationTracker;
+import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.roster.ClusterInfo;
+import io.ssyncd.log.atomix.roster.LostLogGuard;
+import io.ssyncd.log.atomix.roster.Membership;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks whether the local member has joined a cluster, performs the join, and reports the cluster
+ * state to members without a log.
+ */
+public final class ClusterJoiner {
+  private final RaftContext context;
+  private final ServerThread thread;
+  private final ConfigurationTracker configurations;
+  private final LostLogGuard lostLog;
+  private final ElectionEligibility eligibility;
+  private final Membership membership;
+  private final Runnable onJoined;
+
+  /**
+   * @param onJoined called on the Raft thread after this member has joined a cluster
+   */
+  public ClusterJoiner(
+      RaftContext context,
+      ServerThread thread,
+      ConfigurationTracker configurations,
+      LostLogGuard lostLog,
+      ElectionEligibility eligibility,
+      Membership membership,
+      Runnable onJoined) {
+    this.context = context;
+    this.thread = thread;
+    this.configurations = configurations;
+    this.lostLog = lostLog;
+    this.eligibility = eligibility;
+    this.membership = membership;
+    this.onJoined = onJoined;
+  }
+
+  /**
+   * Returns whether this member has ever joined a cluster, and therefore has a Raft configuration.
+   */
+  public boolean hasJoined() {
+    return configurations.hasConfiguration();
+  }
+
+  /**
+   * Joins an existing cluster or forms a new one, as {@code ClusterBootstrap} decided.
+   *
+   * @param voters the existing Raft configuration, or null to form a new cluster from the
+   *     configured members
+   * @param catchUpTarget the log position that this member must reach before it votes normally
+   * @param term the highest known term
+   */
+  public void join(
+      ClusterInfo.@Nullable RaftConfiguration voters, LastEntry catchUpTarget, long term) {
+    thread.execute(
+        () -> {
+          if (hasJoined()) {
+            return;
+          }
+          if (!catchUpTarget.equals(LastEntry.EMPTY)) {
+            lostLog.requireCatchUpTo(catchUpTarget);
+          }
+          context.setTerm(term);
+          configurations.adoptConfiguration(
+              voters == null ? configurations.initialConfiguration() : voters.toConfiguration());
+          context.transition(context.getCluster().getMember().getType());
+          onJoined.run();
+        });
+  }
+
+  /** Returns the cluster state to report to a member that has no Raft log. */
+  public CompletableFuture<ClusterInfo> clusterInfo() {
+    return eligibility.callOnRaftThread(
+        () -> {
+          LastEntry end = eligibility.lastLogEntry();
+          boolean hasData =
+              end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
+          return new ClusterInfo(
+              hasData && hasJoined(),
+              context.getTerm(),
+              end,
+              hasJoined()
+                  ? ClusterInfo.RaftConfiguration.of(context.getCluster().getConfiguration())
+                  : ClusterInfo.RaftConfiguration.NONE,
+              membership.memberList());
+        });
+  }
+}

@@ -1,0 +1,41 @@
+package io.ssyncd.log.atomix.storage;
+
+/**
+ * Tracks the last entry written to the Raft log. Only the Raft thread updates it, and any thread
+ * may read it.
+ *
+ * <p>If a thread reads the position and then syncs the log, all entries up to that position are on
+ * disk.
+ */
+public final class LogEndTracker {
+  private volatile Position position;
+
+  /**
+   * The position at which the Raft log ends.
+   *
+   * @param term the term of the last log entry; a truncation does not lower this value, so it may
+   *     then be higher
+   * @param index the index of the last log entry
+   */
+  record Position(long term, long index) {}
+
+  public LogEndTracker(long term, long index) {
+    position = new Position(term, index);
+  }
+
+  Position current() {
+    return position;
+  }
+
+  void advanceTo(long term, long index) {
+    position = new Position(term, index);
+  }
+
+  /** Lowers the tracked end of the log to the given index. Called before the log is truncated. */
+  void truncateTo(long index) {
+    Position before = position;
+    if (index < before.index) {
+      position = new Position(before.term, index);
+    }
+  }
+}

@@ -1,0 +1,193 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.storage.system.Configuration;
+import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
+import io.ssyncd.log.atomix.disk.RejoinInstructions;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Validates and repairs the file in which Atomix 3.1.12 stores the Raft configuration (MetaStore),
+ * before Atomix reads it.
+ *
+ * <p>Atomix overwrites its file in place and without a checksum, so {@link ConfigurationStore}
+ * keeps a checksummed backup. If the two differ, Atomix's file is restored from the backup. A data
+ * directory from an earlier release has no backup. The backup is then created from Atomix's file,
+ * after a plausibility check.
+ *
+ * <p>The file format is {@code 1 u8 | length i32 | the serialised configuration}.
+ */
+public final class RaftConfigurationFile {
+  private static final Logger log = LoggerFactory.getLogger(RaftConfigurationFile.class);
+  private static final int HEADER_BYTES = 1 + Integer.BYTES;
+  private static final int MAX_BYTES = 1024 * 1024;
+  private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,254}");
+
+  private final Path directory;
+  private final Path file;
+  private final ChecksummedFile backupCopy;
+
+  private RaftConfigurationFile(Path directory) {
+    this.directory = directory;
+    this.file = directory.resolve(LogFiles.PREFIX + ".conf");
+    this.backupCopy = backupFile(directory);
+  }
+
+  /** Returns the checksummed backup copy of Atomix's membership file. */
+  public static ChecksummedFile backupFile(Path directory) {
+    return new ChecksummedFile(directory, "configuration", MAX_BYTES);
+  }
+
+  /**
+   * Checks the membership file of a member that has a log. Restores the file from its backup copy,
+   * or creates a missing copy.
+   *
+   * @param directory the log directory
+   * @throws LogRefusedException if neither file is valid, or the repair cannot be written
+   */
+  public static void verifyAndRepair(Path directory) throws LogRefusedException {
+    new RaftConfigurationFile(directory).verifyAndRepair();
+  }
+
+  /**
+   * Overwrites the membership file and its backup copy.
+   *
+   * @param members the Raft configuration in Atomix's serialised form
+   * @throws LogRefusedException if the files cannot be written
+   */
+  public static void overwriteFileAndBackup(Path directory, byte[] members)
+      throws LogRefusedException {
+    RaftConfigurationFile configurationFile = new RaftConfigurationFile(directory);
+    configurationFile.backupCopy.write(members);
+    configurationFile.overwriteMembershipFile(members);
+  }
+
+  private void verifyAndRepair() throws LogRefusedException {
+    byte[] backupContent = readBackup();
+    try {
+      byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
+      if (backupContent == null) {
+        backupCopy.write(requireValidContent(stored));
+      } else if (!Arrays.equals(backupContent, extractContent(stored))) {
+        log.warn(
+            "The membership file {} differs from its backup copy. Restoring it from {}.",
+            file,
+            backupCopy.path());
+        overwriteMembershipFile(backupContent);
+      }
+    } catch (NoSuchFileException e) {
+      if (backupContent == null) {
+        throw unreadableException("the file is missing although a Raft log exists");
+      }
+      log.warn("The membership file {} is missing. Restoring it from {}.", file, backupCopy.path());
+      overwriteMembershipFile(backupContent);
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot read the membership file " + file + ": " + e, e);
+    } catch (UncheckedIOException e) {
+      throw new LogRefusedException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** Returns the content of the backup copy, or null if the copy is missing or unreadable. */
+  private byte @Nullable [] readBackup() {
+    try {
+      return backupCopy.read();
+    } catch (UncheckedIOException e) {
+      log.warn(
+          "The membership file {} cannot be checked against its backup copy, because the copy is"
+              + " unreadable: {}",
+          file,
+          String.valueOf(e.getCause()));
+      return null;
+    }
+  }
+
+  private void overwriteMembershipFile(byte[] members) throws LogRefusedException {
+    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + members.length);
+    bytes.put((byte) 1).putInt(members.length).put(members);
+    try {
+      // No fsync is needed: after a power failure, the next start restores the file from the backup
+      // copy again.
+      Files.write(file, bytes.array());
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot write the membership file " + file + ": " + e, e);
+    }
+  }
+
+  private LogRefusedException unreadableException(String problem) {
+    return new LogRefusedException(
+        "Cannot read the member list from "
+            + file
+            + ": "
+            + problem
+            + ". "
+            + RejoinInstructions.formatForLogDirectory(directory));
+  }
+
+  /**
+   * Returns the serialised Raft configuration from the file's bytes, and throws if it is invalid.
+   */
+  private byte[] requireValidContent(byte[] stored) throws LogRefusedException {
+    String problem = findProblem(stored);
+    byte[] content = extractContent(stored);
+    if (problem != null || content == null) {
+      throw unreadableException(String.valueOf(problem));
+    }
+    return content;
+  }
+
+  /** Returns the payload that follows the file's header, or null if the header is invalid. */
+  private static byte @Nullable [] extractContent(byte[] bytes) {
+    ByteBuffer in = ByteBuffer.wrap(bytes);
+    if (in.remaining() < HEADER_BYTES || in.get() != 1) {
+      return null;
+    }
+    int length = in.getInt();
+    return length <= 0 || length > in.remaining()
+        ? null
+        : Arrays.copyOfRange(bytes, HEADER_BYTES, HEADER_BYTES + length);
+  }
+
+  private static @Nullable String findProblem(byte[] bytes) {
+    byte[] encoded = extractContent(bytes);
+    if (encoded == null) {
+      return "the file is truncated or its header is damaged";
+    }
+    try {
+      Configuration stored = Serializer.using(RaftKryoRegistrations.STORAGE).decode(encoded);
+      return findProblem(stored);
+    } catch (RuntimeException e) {
+      // The serializer can throw any runtime exception for corrupt input.
+      return "the file cannot be decoded (" + e + ")";
+    }
+  }
+
+  private static @Nullable String findProblem(Configuration stored) {
+    if (stored.index() < 0 || stored.term() < 0 || stored.members().isEmpty()) {
+      return "the member list is empty, or its index ("
+          + stored.index()
+          + ") or term ("
+          + stored.term()
+          + ") is negative";
+    }
+    for (RaftMember member : stored.members()) {
+      if (!NAME.matcher(member.memberId().id()).matches() || member.getType() == null) {
+        return "a member has an invalid name or no type";
+      }
+    }
+    return null;
+  }
+}

@@ -1,0 +1,106 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.ssyncd.log.atomix.disk.SegmentFiles;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.SortedMap;
+
+/**
+ * Calls fsync on the log segments that may have changed since the previous sync. These are the
+ * segment that was then the newest and all later ones. After a truncation, all segments are synced.
+ * On Linux, fsync also covers writes through a memory mapping. Not thread-safe.
+ */
+public final class SegmentFileSyncer implements LogSyncer.Disk {
+  private final Path directory;
+  private final String prefix;
+  private final FileSync fileSync;
+  private long newestSynced;
+
+  /** The fsync operations, which tests can replace. */
+  public interface FileSync {
+    /** Syncs the content of a file to disk. */
+    void syncFile(Path file) throws IOException;
+
+    /** Syncs a directory, so that file creations and deletions survive a power failure. */
+    void syncDirectory(Path directory) throws IOException;
+  }
+
+  /**
+   * @param prefix the prefix of the segment file names, which have the form {@code
+   *     prefix-NUMBER.log}
+   */
+  public SegmentFileSyncer(Path directory, String prefix) {
+    this(directory, prefix, new ChannelFileSync());
+  }
+
+  /** Creates an instance whose fsync operations a test supplies. */
+  public SegmentFileSyncer(Path directory, String prefix, FileSync fileSync) {
+    this.directory = directory;
+    this.prefix = prefix;
+    this.fileSync = fileSync;
+  }
+
+  @Override
+  public void beforeTruncation() {
+    newestSynced = 0;
+  }
+
+  @Override
+  public void sync() throws IOException {
+    if (newestSynced != 0 && segmentExists(newestSynced) && !segmentExists(newestSynced + 1)) {
+      fileSync.syncFile(SegmentFiles.segmentPath(directory, prefix, newestSynced));
+    } else {
+      syncChangedSegments();
+    }
+  }
+
+  /**
+   * Returns whether the log segment with this number exists. Callers use two such checks to confirm
+   * which segment is the newest, which is ten times faster than listing the directory.
+   */
+  private boolean segmentExists(long number) {
+    return Files.exists(SegmentFiles.segmentPath(directory, prefix, number));
+  }
+
+  private void syncChangedSegments() throws IOException {
+    SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
+    if (files.isEmpty()) {
+      throw new IOException(directory + " contains no log segment");
+    }
+    boolean wasReset = files.lastKey() < newestSynced;
+    for (Map.Entry<Long, Path> file : files.entrySet()) {
+      if (wasReset || file.getKey() >= newestSynced) {
+        fileSync.syncFile(file.getValue());
+      }
+    }
+    if (files.lastKey() != newestSynced) {
+      fileSync.syncDirectory(directory);
+      newestSynced = files.lastKey();
+    }
+  }
+
+  private static final class ChannelFileSync implements FileSync {
+    @Override
+    public void syncFile(Path file) throws IOException {
+      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+        channel.force(false);
+      } catch (NoSuchFileException e) {
+        // Rethrow only if the segment file still exists. Otherwise compaction has just deleted the
+        // segment, and a snapshot covers its entries.
+        if (Files.exists(file)) {
+          throw e;
+        }
+      }
+    }
+
+    @Override
+    public void syncDirectory(Path directory) throws IOException {
+      SegmentFiles.syncDirectory(directory);
+    }
+  }
+}

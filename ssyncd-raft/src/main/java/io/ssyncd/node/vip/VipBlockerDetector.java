@@ -1,0 +1,111 @@
+package io.ssyncd.node.vip;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects problems that keep the VIP off this host whatever ssyncd writes to the track file, such
+ * as a stopped keepalived. A problem is reported only after it has persisted for a while, so that a
+ * keepalived reload or a busy keepalived does not cause a leadership transfer. Use only on the
+ * node's event loop thread.
+ */
+final class VipBlockerDetector {
+  static final String NOT_RUNNING = "keepalived is not running";
+  static final String FAULT =
+      "keepalived is in FAULT because an interface, process or script that it tracks has failed";
+  static final String LOWEST_PRIORITY =
+      "keepalived has dropped to priority 1 because a check that it tracks has failed";
+
+  /**
+   * How long a stopped keepalived or a down interface must persist before it is reported. The delay
+   * is longer than a reload of keepalived or a restart of its VRRP child process.
+   */
+  static final Duration HOST_PROBLEM_DELAY = Duration.ofSeconds(1);
+
+  /**
+   * How long keepalived must stay in FAULT or at priority 1 before the problem is reported. The
+   * delay is longer than keepalived needs to read the track file and repeat a one-second check.
+   */
+  static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
+
+  /**
+   * How long ssyncd assumes that a keepalived check is still failing after the VRRP priority
+   * dropped to 1. ssyncd reacts to that drop by writing -50 to the track file. If the base priority
+   * is 51 or less, the -50 alone keeps the priority at 1, so ssyncd cannot see the check recover.
+   */
+  static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
+
+  private final VrrpStateTracker states;
+  private final boolean usesPriority;
+  private final Debouncer host = new Debouncer(HOST_PROBLEM_DELAY);
+  private final Debouncer fault = new Debouncer(VRRP_STATE_DELAY);
+  private final Debouncer lowest = new Debouncer(VRRP_STATE_DELAY);
+  private @Nullable Long lowestSeenNanos;
+  private boolean faulted;
+
+  /**
+   * Creates a detector.
+   *
+   * @param usesPriority whether a host with VRRP priority 1 counts as unable to take the VIP; true
+   *     if the VIP is configured to follow the Raft leader
+   */
+  VipBlockerDetector(VrrpStateTracker states, boolean usesPriority) {
+    this.states = states;
+    this.usesPriority = usesPriority;
+  }
+
+  /**
+   * Returns why this host cannot get the VIP, or null if no problem is known.
+   *
+   * @param trackValue the number that ssyncd wrote to keepalived's track file
+   * @param obstacle the problem that {@link KeepalivedHealthProbe} found, such as a hung
+   *     keepalived, or null
+   */
+  @Nullable String findReasonHostCannotGetVip(
+      int trackValue, @Nullable String obstacle, long nowNanos) {
+    String stopped = states.areAllIn(VrrpState.STOP) ? NOT_RUNNING : null;
+    String known = obstacle != null ? obstacle : stopped;
+    boolean blocked = host.hasHeldLongEnough(known != null, nowNanos);
+    boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
+    faulted =
+        fault.hasHeldLongEnough(
+            unexplained && states.areAllIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
+    if (!usesPriority || !states.allInstancesHavePriorityOne()) {
+      lowestSeenNanos = null;
+    } else if (trackValue != TrackFile.CANNOT_SERVE_ALL) {
+      lowestSeenNanos = nowNanos;
+    }
+    boolean isLowest =
+        lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
+    boolean outranked = lowest.hasHeldLongEnough(isLowest, nowNanos);
+    if (blocked) {
+      return known;
+    }
+    return faulted ? FAULT : outranked ? LOWEST_PRIORITY : null;
+  }
+
+  /**
+   * Returns whether keepalived is in the VRRP state FAULT for a reason other than ssyncd's track
+   * file. While this is true, ssyncd must not also force FAULT through the track file. Otherwise
+   * keepalived would stay in FAULT, and ssyncd could not see the original fault end.
+   */
+  boolean isKeepalivedInExternalFault() {
+    return faulted;
+  }
+
+  /** Tells whether a condition has held without interruption for a given time. */
+  private static final class Debouncer {
+    private final Duration minDuration;
+    private @Nullable Long sinceNanos;
+
+    Debouncer(Duration minDuration) {
+      this.minDuration = minDuration;
+    }
+
+    boolean hasHeldLongEnough(boolean holds, long nowNanos) {
+      long since = sinceNanos == null ? nowNanos : sinceNanos;
+      sinceNanos = holds ? since : null;
+      return holds && nowNanos - since >= minDuration.toNanos();
+    }
+  }
+}

@@ -1,0 +1,334 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.source.nft.Element;
+import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.Refusal;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes to an nftables map that packets modify concurrently. Each chunk of elements is one
+ * transaction. If the kernel rejects a chunk because an element changed since it was read, the
+ * chunk is read again and retried.
+ */
+final class NftElementWriter {
+  /**
+   * The number of elements per nftables transaction. A transaction takes a few milliseconds, and
+   * the writer checks before each one that its Raft role still permits the write.
+   */
+  static final int CHUNK_SIZE = 500;
+
+  /**
+   * The tolerance for comparing expiry times, because the kernel counts in ticks and a lookup takes
+   * time.
+   */
+  static final long EXPIRY_TOLERANCE_MS = 50;
+
+  /**
+   * The maximum number of attempts per element. Each retry halves the batch, so the last attempts
+   * send the element alone.
+   */
+  private static final int MAX_ATTEMPTS = 20;
+
+  /**
+   * If a write takes longer than this, the expiry times of its elements are checked and corrected.
+   */
+  private static final long SLOW_MS = 20;
+
+  /**
+   * The write fails for the entire map after the kernel has rejected this many single elements in a
+   * row without a specific reason.
+   */
+  private static final int MAX_REFUSED_IN_A_ROW = 8;
+
+  private final NftMaps maps;
+  private final MapShape map;
+  private final WriteOrder.Fence fence;
+  private final Map<Bytes, Element> existing;
+  private final List<Element> written = new ArrayList<>();
+  private final Map<Element, String> failed = new IdentityHashMap<>();
+  private int upToDateElements;
+  private int expired;
+  private int full;
+
+  /** Whether the map is known to be full. New elements are then counted without being sent. */
+  private boolean isFull;
+
+  private int done;
+  private int refusedInARow;
+
+  /**
+   * Creates a writer for one map.
+   *
+   * @param existing the elements known to be in the map, by key; the writer updates this collection
+   */
+  NftElementWriter(
+      NftMaps maps, MapShape map, WriteOrder.Fence fence, Map<Bytes, Element> existing) {
+    this.maps = maps;
+    this.map = map;
+    this.fence = fence;
+    this.existing = existing;
+  }
+
+  /** Returns the elements that were written. Packets may have changed them since. */
+  List<Element> writtenElements() {
+    return written;
+  }
+
+  /** Returns the elements that could not be written, each with the reason. */
+  Map<Element, String> failureReasonsByElement() {
+    return failed;
+  }
+
+  /**
+   * Returns the number of elements that were skipped because packets had already added or refreshed
+   * them.
+   */
+  int upToDateCount() {
+    return upToDateElements;
+  }
+
+  /** Returns the number of elements that expired before they could be written. */
+  int expiredCount() {
+    return expired;
+  }
+
+  /** Returns the number of elements that were not written because the map was full. */
+  int skippedBecauseMapFullCount() {
+    return full;
+  }
+
+  /**
+   * Returns whether the element in the kernel must be kept, because it expires no earlier than the
+   * replicated element. A later expiry means that the client used this host more recently, so the
+   * backend in the kernel's element takes precedence. An element without a timeout is static
+   * configuration and is always kept.
+   */
+  static boolean isUpToDate(Element wanted, Element existing) {
+    long slack = existing.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;
+    return existing.endMs() == 0 || existing.endMs() + slack >= wanted.endMs();
+  }
+
+  /**
+   * Writes the elements in the given order.
+   *
+   * @param mayHaveTraffic whether packets may be modifying the map; if so, existing elements are
+   *     read again just before they are replaced
+   */
+  void put(List<Element> elements, boolean mayHaveTraffic)
+      throws IOException, InterruptedException, FencedException {
+    for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
+      List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
+      if (mayHaveTraffic) {
+        refreshFromKernel(keysAlreadyInMap(chunk));
+      }
+      put(selectElementsStillToWrite(chunk), 1);
+      done += chunk.size();
+      isFull = full > 0;
+    }
+  }
+
+  /**
+   * Writes one batch. A rejected batch is retried in halves, because a smaller batch is less likely
+   * to conflict with packets.
+   */
+  private void put(List<Element> batch, int tries)
+      throws IOException, InterruptedException, FencedException {
+    if (batch.isEmpty()) {
+      return;
+    }
+    checkNotCancelled();
+    long began = System.nanoTime();
+    List<Refusal> refusals = maps.write(map, keysAlreadyInMap(batch), batch);
+    if (refusals.isEmpty()) {
+      refusedInARow = 0;
+      written.addAll(batch);
+      correctLateExpiries(batch, millisSince(began));
+    } else if (tries == MAX_ATTEMPTS) {
+      batch.forEach(
+          each ->
+              failed.put(
+                  each,
+                  "every attempt to write the element conflicted with a concurrent change to it"));
+    } else {
+      List<Element> rest =
+          selectElementsStillToWrite(handleRefusalsAndSelectRetries(batch, refusals));
+      int half = rest.size() / 2;
+      put(rest.subList(0, half), tries + 1);
+      put(selectElementsStillToWrite(rest.subList(half, rest.size())), tries + 1);
+    }
+  }
+
+  /**
+   * Corrects expiry times after a slow write. The kernel starts an element's timeout only when the
+   * write takes effect, so the element can expire too late by up to the write's duration. Such
+   * elements are written again. An element that expires even later was refreshed by a packet, and
+   * is left unchanged.
+   */
+  private void correctLateExpiries(List<Element> sent, long tookMs)
+      throws IOException, InterruptedException, FencedException {
+    long lateMs = tookMs;
+    for (int tries = 1; lateMs > SLOW_MS && tries < MAX_ATTEMPTS; tries++) {
+      refreshFromKernel(sent.stream().map(Element::key).toList());
+      long most = lateMs + SLOW_MS;
+      List<Element> late = sent.stream().filter(each -> expiresTooLate(each, most)).toList();
+      if (late.isEmpty()) {
+        return;
+      }
+      checkNotCancelled();
+      long began = System.nanoTime();
+      if (maps.write(map, keysAlreadyInMap(late), late).isEmpty()) {
+        lateMs = millisSince(began);
+      }
+    }
+  }
+
+  private boolean expiresTooLate(Element wanted, long maxExcessMs) {
+    Element current = existing.get(wanted.key());
+    if (current == null || !current.data().equals(wanted.data())) {
+      return false;
+    }
+    long late = current.endMs() - wanted.endMs();
+    return late > SLOW_MS && late <= maxExcessMs;
+  }
+
+  private static long millisSince(long nanos) {
+    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos);
+  }
+
+  /** Deletes the elements with the given keys, and returns how many of them existed. */
+  int remove(Collection<Bytes> keys) throws IOException, InterruptedException, FencedException {
+    List<Bytes> all = List.copyOf(keys);
+    int gone = 0;
+    for (int from = 0; from < all.size(); from += CHUNK_SIZE) {
+      List<Bytes> rest = all.subList(from, Math.min(all.size(), from + CHUNK_SIZE));
+      for (int tries = 1; !rest.isEmpty(); tries++) {
+        checkNotCancelled();
+        List<Refusal> refusals = maps.write(map, rest, List.of());
+        if (refusals.isEmpty()) {
+          gone += rest.size();
+          rest.forEach(existing::remove);
+          break;
+        }
+        if (tries == MAX_ATTEMPTS) {
+          throw new IOException("the kernel refuses to delete elements: " + refusals.get(0).why());
+        }
+        refreshFromKernel(rest);
+        rest = rest.stream().filter(existing::containsKey).toList();
+      }
+    }
+    return gone;
+  }
+
+  /** Looks up the given keys in the kernel and updates the cached elements. */
+  void refreshFromKernel(Collection<Bytes> keys) throws IOException {
+    if (!keys.isEmpty()) {
+      List<Element> found = maps.get(map, keys);
+      keys.forEach(existing::remove);
+      found.forEach(each -> existing.put(each.key(), each));
+    }
+  }
+
+  private List<Bytes> keysAlreadyInMap(List<Element> by) {
+    return by.stream().map(Element::key).filter(existing::containsKey).toList();
+  }
+
+  /**
+   * Returns the elements that still need writing. Elements that replace existing ones are ordered
+   * first, because in a full map a new element could otherwise take the slot that a replacement
+   * needs.
+   */
+  private List<Element> selectElementsStillToWrite(List<Element> batch) {
+    long now = System.currentTimeMillis();
+    List<Element> due = new ArrayList<>(batch.size());
+    List<Element> missing = new ArrayList<>(batch.size());
+    for (Element each : batch) {
+      Element current = existing.get(each.key());
+      if (current != null && isUpToDate(each, current)) {
+        upToDateElements++;
+      } else if (each.endMs() <= now) {
+        expired++;
+      } else if (current == null && isFull) {
+        full++;
+      } else {
+        (current == null ? missing : due).add(each);
+      }
+    }
+    due.addAll(missing);
+    return due;
+  }
+
+  private List<Element> handleRefusalsAndSelectRetries(List<Element> sent, List<Refusal> refusals)
+      throws IOException {
+    List<Element> rest = new ArrayList<>(sent);
+    boolean changed = false;
+    for (Refusal refusal : refusals) {
+      Bytes key = refusal.key() != null ? refusal.key() : inferRefusedKey(sent, refusal.why());
+      if (key == null) {
+        changed |= refusal.why() == Refusal.Why.GONE || refusal.why() == Refusal.Why.THERE;
+        continue;
+      }
+      switch (refusal.why()) {
+        case GONE, THERE -> changed = true;
+        case FULL -> {
+          int fit = rest.stream().map(Element::key).toList().indexOf(key);
+          List<Element> over = rest.subList(fit < 0 ? rest.size() : fit, rest.size());
+          full += over.size();
+          over.clear();
+        }
+        case OTHER -> {
+          rest.stream()
+              .filter(each -> each.key().equals(key))
+              .forEach(each -> failed.put(each, "the kernel refused the element"));
+          rest.removeIf(failed::containsKey);
+        }
+      }
+    }
+    if (changed) {
+      refreshFromKernel(rest.stream().map(Element::key).toList());
+    }
+    return rest;
+  }
+
+  /**
+   * Finds out which element of a batch the kernel rejected. Kernels without commit b53c11664250
+   * (2022) do not name the element in their error. The caller therefore halves the batch and
+   * retries until only one element remains.
+   *
+   * @return the element's key, or null if the batch had several elements
+   * @throws IOException if the kernel appears to reject every element of this map
+   */
+  private @Nullable Bytes inferRefusedKey(List<Element> sent, Refusal.Why why) throws IOException {
+    if (sent.size() > 1) {
+      return null;
+    }
+    if (why == Refusal.Why.FULL) {
+      // Remember that the map is full, because each remaining new element would otherwise cost a
+      // failed transaction.
+      isFull = true;
+    } else if (why == Refusal.Why.OTHER && ++refusedInARow == MAX_REFUSED_IN_A_ROW) {
+      throw new IOException("the kernel refuses to change map " + map.name() + ": " + why);
+    }
+    return sent.get(0).key();
+  }
+
+  private void checkNotCancelled() throws InterruptedException, FencedException {
+    String where = "after " + done + " elements of map " + map.name();
+    if (Thread.interrupted()) {
+      throw new InterruptedException("the write was interrupted " + where);
+    }
+    if (!fence.holds()) {
+      throw new FencedException("the write stopped " + where + ": " + fence.why());
+    }
+  }
+}

@@ -1,0 +1,72 @@
+package io.ssyncd.sink.nft;
+
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * The records that a write to an nftables map must process: either all of them, or those that
+ * changed since the last write.
+ *
+ * @param records the replicated records to process
+ * @param deletedKeys the keys deleted since the last write; an empty Optional means that the entire
+ *     map must be scanned
+ * @param unchangedCount the number of other records, which are already in the map
+ */
+record NftRecordsToWrite(
+    Collection<SessionRecord> records, Optional<List<OpaqueKey>> deletedKeys, int unchangedCount) {
+  /**
+   * If the changed records exceed {@code 1 / FULL_SCAN_RATIO} of all records, listing the entire
+   * nftables map is cheaper than looking up each changed key.
+   */
+  private static final int FULL_SCAN_RATIO = 2 * NftMapSync.LOOKUP_COST_RATIO;
+
+  /** Selects all records for writing, so that the entire nftables map is listed and compared. */
+  static NftRecordsToWrite selectAll(Collection<SessionRecord> records) {
+    return new NftRecordsToWrite(records, Optional.empty(), 0);
+  }
+
+  /**
+   * Returns the records that changed since the last write, or all records if a full scan is
+   * cheaper.
+   *
+   * @param before the records that the last write left in the map, or empty if they are unknown
+   */
+  static NftRecordsToWrite selectChangedSinceLastWrite(
+      Map<SessionKey, SessionRecord> before, Map<SessionKey, SessionRecord> records) {
+    List<SessionRecord> changed = new ArrayList<>();
+    List<OpaqueKey> deletedKeys = new ArrayList<>();
+    records.forEach(
+        (key, record) -> {
+          if (!Objects.equals(record, before.get(key))) {
+            changed.add(record);
+          }
+        });
+    before
+        .keySet()
+        .forEach(
+            key -> {
+              if (!records.containsKey(key) && key instanceof OpaqueKey opaqueKey) {
+                deletedKeys.add(opaqueKey);
+              }
+            });
+    return before.isEmpty()
+            || (changed.size() + deletedKeys.size()) * FULL_SCAN_RATIO > records.size()
+        ? selectAll(records.values())
+        : new NftRecordsToWrite(changed, Optional.of(deletedKeys), records.size() - changed.size());
+  }
+
+  /** Indexes the records by key. */
+  static Map<SessionKey, SessionRecord> byKey(List<SessionRecord> records) {
+    Map<SessionKey, SessionRecord> byKey = new HashMap<>(records.size() * 2);
+    records.forEach(each -> byKey.put(each.key(), each));
+    return byKey;
+  }
+}

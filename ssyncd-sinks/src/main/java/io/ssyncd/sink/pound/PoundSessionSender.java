@@ -1,0 +1,118 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.pound.FrameEncoder;
+import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundTime;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Sends sessions to Pound in chunks of complete frames. Writing a session costs Pound about forty
+ * times as much as dumping it. Standby sync therefore has at most one chunk in flight, because a
+ * promotion must wait until Pound has processed all sent chunks. If Pound is serving clients,
+ * standby sync also pauses after each chunk for as long as the chunk took.
+ */
+final class PoundSessionSender {
+  private final Feed feed;
+  private final PoundSessionView poundSessions;
+  private final PoundTime time;
+  private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
+  private final List<HttpSession> chunk = new ArrayList<>();
+  private int sent;
+  private volatile int remaining = -1;
+
+  PoundSessionSender(Feed feed, PoundSessionView poundSessions, PoundTime time) {
+    this.time = time;
+    this.feed = feed;
+    this.poundSessions = poundSessions;
+  }
+
+  /**
+   * Returns how many sessions the running write has yet to send, or empty if sending has not
+   * started.
+   */
+  OptionalLong remainingSessions() {
+    int now = remaining;
+    return now < 0 ? OptionalLong.empty() : OptionalLong.of(now);
+  }
+
+  /**
+   * Marks that no write is in progress. Call this method after the write has been verified, so that
+   * {@link #remainingSessions} reports zero during the verification.
+   */
+  void resetProgress() {
+    remaining = -1;
+  }
+
+  /** Sends the sessions in order, and waits until Pound has processed them. */
+  void send(PoundConnection pound, List<HttpSession> sessions, WriteOrder order)
+      throws IOException, InterruptedException, FencedException {
+    int maxChunkBytes = pound.sendBytes();
+    buffer.clear();
+    chunk.clear();
+    sent = 0;
+    remaining = sessions.size();
+    try {
+      for (HttpSession session : sessions) {
+        if (buffer.position() + FrameEncoder.MAX_FRAME > maxChunkBytes && buffer.position() > 0) {
+          flush(pound, order, sessions.size());
+        }
+        FrameEncoder.write(time.toPoundTime(session), buffer);
+        chunk.add(session);
+      }
+      flush(pound, order, sessions.size());
+      pound.awaitTaken();
+      remaining = 0;
+    } catch (InterruptedException e) {
+      throw cancellationException(
+          feed + ": " + sent + " of " + sessions.size() + " sessions were sent", e);
+    }
+  }
+
+  private void flush(PoundConnection pound, WriteOrder order, int all)
+      throws IOException, InterruptedException, FencedException {
+    String progress = feed + ": " + sent + " of " + all + " sessions were sent";
+    if (!order.fence().holds()) {
+      throw new FencedException(progress + ", then the write stopped: " + order.fence().why());
+    }
+    long began = System.nanoTime();
+    boolean done = false;
+    poundSessions.markSent(chunk);
+    try {
+      pound.send(buffer.flip());
+      done = true;
+    } catch (IOException e) {
+      throw new IOException(progress + ": " + e.getMessage(), e);
+    } finally {
+      if (!done) {
+        poundSessions.unmarkSent(chunk);
+      }
+    }
+    buffer.clear();
+    sent += chunk.size();
+    // Report at least one remaining session, because Pound has yet to process this chunk.
+    remaining = Math.max(1, all - sent);
+    chunk.clear();
+    if (order.routine() && sent < all) {
+      pound.awaitTaken();
+      if (order.serving()) {
+        TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
+      }
+    }
+  }
+
+  static InterruptedException cancellationException(String progress, InterruptedException e) {
+    InterruptedException ended =
+        new InterruptedException(progress + " before the write was cancelled");
+    ended.initCause(e);
+    return ended;
+  }
+}

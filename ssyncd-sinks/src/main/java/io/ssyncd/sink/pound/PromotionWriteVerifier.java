@@ -1,0 +1,111 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.source.pound.Dump;
+import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundFarm;
+import io.ssyncd.source.pound.PoundLink;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Verifies the sessions that a newly elected leader wrote to Pound. The verification requests a
+ * session dump in the background, so that clients do not wait. The dump has two further uses: it
+ * confirms that Pound sends session events, and it reveals the sessions that clients changed during
+ * the write.
+ *
+ * <p>A missing session raises a warning. It is not rewritten until the next write, because Pound
+ * may already serve clients.
+ */
+final class PromotionWriteVerifier {
+  private static final Logger log = LoggerFactory.getLogger(PromotionWriteVerifier.class);
+
+  /**
+   * How long the warning about missing sessions stays in the status. The log keeps a permanent
+   * record.
+   */
+  private static final Duration WARNING_DURATION = Duration.ofMinutes(10);
+
+  private final PoundLink link;
+  private final Feed feed;
+  private final Consumer<Dump> dumpListener;
+  private volatile @Nullable TimedWarning missing;
+
+  private record TimedWarning(Warning warning, long nanos) {}
+
+  /**
+   * Creates the verifier.
+   *
+   * @param dumpListener receives the dump when it is complete
+   */
+  PromotionWriteVerifier(PoundLink link, Feed feed, Consumer<Dump> dumpListener) {
+    this.dumpListener = dumpListener;
+    this.link = link;
+    this.feed = feed;
+  }
+
+  /** Requests the verifying dump without waiting for it. */
+  void requestVerification(PoundConnection pound, List<HttpSession> written)
+      throws IOException, InterruptedException {
+    missing = null;
+    var unused =
+        pound
+            .request()
+            .thenAccept(
+                after -> {
+                  // Skip the verification if Pound sends no session events, because its dump then
+                  // lists no sessions. The connection to Pound raises a separate warning for this
+                  // fault.
+                  if (after.liveness() != Dump.Liveness.DEAF) {
+                    link.later(
+                        () -> {
+                          dumpListener.accept(after);
+                          warnIfSessionsMissing(written, after);
+                        });
+                  }
+                });
+  }
+
+  private void warnIfSessionsMissing(List<HttpSession> written, Dump after) {
+    long now = link.config().clock().clusterMillis();
+    PoundFarm farm = link.farm().running();
+    long count =
+        written.stream()
+            .filter(session -> !PoundSessionView.isConfirmedByDump(session, link.mirror(), after))
+            .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
+            .count();
+    if (count > 0) {
+      String text =
+          feed
+              + ": this member wrote "
+              + written.size()
+              + " sessions to Pound when it became leader, but "
+              + count
+              + " of them were missing or on another backend when it read them back.";
+      log.warn(text);
+      missing =
+          new TimedWarning(WarningCatalogue.SINK_PARTIAL.createWarning(text), System.nanoTime());
+    }
+  }
+
+  /**
+   * Returns the warning about sessions that were missing after the last promotion, unless it has
+   * timed out.
+   */
+  Optional<Warning> warning() {
+    TimedWarning last = missing;
+    return last == null || System.nanoTime() - last.nanos() > WARNING_DURATION.toNanos()
+        ? Optional.empty()
+        : Optional.of(last.warning());
+  }
+}

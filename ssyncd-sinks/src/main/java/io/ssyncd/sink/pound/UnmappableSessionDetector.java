@@ -1,0 +1,251 @@
+package io.ssyncd.sink.pound;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.PoundFarm;
+import io.ssyncd.source.pound.PoundLink;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds replicated sessions that this host's Pound would refuse because of its pound.cfg.
+ *
+ * <p>A refused session is always reported if its backend exists on this host. If this host lacks
+ * the backend or service, the session is reported only if the leader still has that backend. The
+ * leader is assumed to have the backend if its pound.cfg differs, or if it has just replicated a
+ * session for that backend.
+ *
+ * <p>Each new session is checked when its log entry is applied. A full scan runs only after a
+ * relevant change or while a problem exists, so a healthy farm costs almost nothing.
+ */
+final class UnmappableSessionDetector {
+  /**
+   * How long a backend is assumed to exist in the leader's Pound after the leader has replicated a
+   * session for that backend.
+   */
+  private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
+
+  /**
+   * The maximum number of tracked backends that replicated sessions use but this host's pound.cfg
+   * lacks. Further missing backends make this member not ready only if its pound.cfg differs from
+   * the leader's.
+   */
+  private static final int MAX_BACKENDS = 4096;
+
+  private record Backend(long listener, long service, long backend) {
+    Backend(HttpSession session) {
+      this(session.key().listener(), session.key().service(), session.backend());
+    }
+  }
+
+  /**
+   * The conditions under which the replicated sessions were last scanned. A change in any of them
+   * triggers a new scan.
+   */
+  private record ScanInputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
+
+  private final PoundLink link;
+  private final Scope scope;
+  private final AtomicBoolean scanDue = new AtomicBoolean();
+
+  /**
+   * For each backend that this host lacks, the time at which the current leader last replicated one
+   * of its sessions.
+   */
+  private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
+
+  private volatile Optional<String> leadersDigest = Optional.empty();
+  private volatile @Nullable Warning warning;
+  private volatile Readiness asFollower = Readiness.READY;
+  private volatile Readiness asLeader = Readiness.READY;
+
+  // Only the thread that runs the periodic check accesses the following fields.
+  private @Nullable ScanInputs scanned;
+  private Set<Backend> removedEverywhere = Set.of();
+
+  UnmappableSessionDetector(PoundLink link) {
+    this.link = link;
+    this.scope = Scope.farm(link.config().farm());
+  }
+
+  /**
+   * Returns the warning about sessions that Pound would refuse although their backends exist on
+   * this host. May be called from any thread.
+   */
+  Optional<Warning> warning() {
+    return Optional.ofNullable(warning);
+  }
+
+  /**
+   * Stores the digest of the leader's pound.cfg. The argument is empty if this member is itself the
+   * leader. May be called from any thread.
+   */
+  void setLeaderConfigDigest(Optional<String> digest) {
+    leadersDigest = digest;
+  }
+
+  /**
+   * Schedules a scan if this host's Pound would refuse one of the newly replicated sessions. An
+   * empty list means that any session may have changed, and always schedules a scan.
+   */
+  void onMutationsApplied(List<Mutation> mutations) {
+    PoundFarm farm = link.farm().running();
+    if (mutations.isEmpty() || farm == null) {
+      scanDue.set(true);
+      return;
+    }
+    long nowMs = link.config().clock().clusterMillis();
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put
+          && put.session() instanceof HttpSession session
+          && session.key().scopeName().equals(scope.name())) {
+        Reason reason = farm.refusal(session, nowMs);
+        if (reason != null && (reason.isFaultOfHost() || isMissingLocally(reason))) {
+          if (isMissingLocally(reason) && usedNanos.size() < MAX_BACKENDS) {
+            usedNanos.put(new Backend(session), System.nanoTime());
+          }
+          scanDue.set(true);
+        }
+      }
+    }
+  }
+
+  /**
+   * Returns whether the reason means that the local pound.cfg lacks the session's listener, service
+   * or backend. A disabled backend counts as missing.
+   */
+  private static boolean isMissingLocally(Reason reason) {
+    return reason == Reason.UNKNOWN_LISTENER
+        || reason == Reason.UNKNOWN_SERVICE
+        || reason == Reason.UNKNOWN_BACKEND
+        || reason == Reason.DISABLED_BACKEND;
+  }
+
+  /**
+   * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
+   * May be called from any thread.
+   *
+   * <p>On the leader, sessions whose backend is missing from the local pound.cfg are ignored.
+   * Otherwise a newly elected leader would use its last result as a follower, report itself as not
+   * ready, and give up leadership.
+   */
+  Readiness readiness() {
+    return leadersDigest.isPresent() ? asFollower : asLeader;
+  }
+
+  /**
+   * Determines whether the running Pound would accept the replicated sessions. Only one thread may
+   * call this method.
+   */
+  void scanIfNeeded(TableView table) {
+    PoundFarm farm = link.farm().running();
+    Optional<String> leaders = leadersDigest;
+    ScanInputs inputs = new ScanInputs(farm, leaders, table.epoch());
+    long now = System.nanoTime();
+    boolean newLeader = scanned != null && scanned.epoch() != inputs.epoch();
+    usedNanos
+        .values()
+        .removeIf(
+            used -> newLeader || leaders.isEmpty() || now - used > BACKEND_IN_USE_PERIOD.toNanos());
+    if (scanDue.getAndSet(false) || !inputs.equals(scanned) || asFollower.isProblem()) {
+      scanned = inputs;
+      updateWarningAndReadiness(
+          farm == null ? Map.of() : countRefusedSessions(table, farm, leaders));
+    }
+  }
+
+  private Map<Reason, Long> countRefusedSessions(
+      TableView table, PoundFarm farm, Optional<String> leaders) {
+    boolean differs = leaders.isPresent() && !leaders.get().equals(farm.config().digest());
+    long nowMs = link.config().clock().clusterMillis();
+    Map<Reason, Long> refused = new EnumMap<>(Reason.class);
+    Set<Backend> removed = new HashSet<>();
+    for (SessionRecord record : table.records(scope)) {
+      HttpSession session = (HttpSession) record;
+      Reason reason = farm.refusal(session, nowMs);
+      if (reason == null) {
+        continue;
+      }
+      boolean counts = reason.isFaultOfHost();
+      if (isMissingLocally(reason)) {
+        Backend backend = new Backend(session);
+        counts =
+            usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
+        if (!counts && removed.size() < MAX_BACKENDS) {
+          removed.add(backend);
+        }
+      }
+      if (counts) {
+        refused.merge(reason, 1L, Long::sum);
+      }
+    }
+    // Remember the missing backends that the leader lacks too, and that were therefore removed on
+    // purpose. This is known only if the leader has reported the digest of its pound.cfg.
+    removedEverywhere = leaders.isPresent() ? removed : Set.of();
+    return refused;
+  }
+
+  private void updateWarningAndReadiness(Map<Reason, Long> refused) {
+    // Set the warning first, so that a thread that sees the new readiness also sees the matching
+    // warning.
+    warning =
+        refused.entrySet().stream()
+            .filter(each -> each.getKey().isFaultOfHost())
+            .max(Map.Entry.comparingByValue())
+            .map(each -> buildWarning(each.getKey(), each.getValue()))
+            .orElse(null);
+    asFollower = notReadyIfAnyRefusal(refused.keySet().stream());
+    asLeader = notReadyIfAnyRefusal(refused.keySet().stream().filter(Reason::isFaultOfHost));
+  }
+
+  private static Readiness notReadyIfAnyRefusal(Stream<Reason> reasons) {
+    return reasons
+        .findFirst()
+        .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))
+        .orElse(Readiness.READY);
+  }
+
+  private Warning buildWarning(Reason reason, long count) {
+    WarningCatalogue code =
+        reason == Reason.RENAMED_SERVICE
+            ? WarningCatalogue.RENAMED_SERVICE
+            : WarningCatalogue.SESSIONS_REFUSED;
+    return code.createWarning(
+        "%s: this host's Pound would refuse %d sessions, because %s."
+            .formatted(scope, count, explain(reason)));
+  }
+
+  private static String explain(Reason reason) {
+    String text =
+        switch (reason) {
+          case RENAMED_SERVICE -> "their service has another name in that Pound's configuration";
+          case AMBIGUOUS_SERVICE ->
+              "their service's name is ambiguous: that Pound's configuration uses it several times"
+                  + " on one port";
+          case ADDRESS_CHANGED -> "their backend has another address in that Pound's configuration";
+          case UNKNOWN_LISTENER ->
+              "that Pound's configuration lacks a listener that the leader has";
+          case UNKNOWN_SERVICE -> "that Pound's configuration lacks a service that the leader has";
+          case UNKNOWN_BACKEND -> "that Pound's configuration lacks a backend that the leader has";
+          case DISABLED_BACKEND -> "that Pound's configuration disables their backend";
+          default -> "they do not fit that Pound's configuration";
+        };
+    return text + " (" + reason.word() + ")";
+  }
+}

@@ -1,0 +1,84 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.source.recent.RecentAddress;
+import io.ssyncd.source.recent.TableFiles;
+import io.ssyncd.source.recent.TablePolicy;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.util.List;
+import java.util.function.BiConsumer;
+
+/**
+ * Writes entries with the {@code +addr} command, which every xt_recent module supports. The command
+ * creates an entry or adds a hit, with the current time. Each write carries one command, because
+ * the kernel ignores any further ones.
+ */
+class StockModuleRecentWriter implements RecentEntryWriter {
+  /**
+   * The number of entries per batch. A batch takes about a millisecond, and the caller checks
+   * before each one that its Raft role still permits the write.
+   */
+  static final int CHUNK_SIZE = 512;
+
+  private final TableFiles.Commands commands;
+  private final TablePolicy.Hits hits;
+  private final ByteBuffer buffer = ByteBuffer.allocateDirect(RecentAddress.MAX_TEXT_BYTES + 2);
+  private List<PlannedEntry> chunk = List.of();
+
+  StockModuleRecentWriter(TableFiles.Commands commands, TablePolicy.Hits hits) {
+    this.commands = commands;
+    this.hits = hits;
+  }
+
+  @Override
+  public int prepare(List<PlannedEntry> entries, int from, int maxCount) {
+    chunk = entries.subList(from, Math.min(entries.size(), from + Math.min(CHUNK_SIZE, maxCount)));
+    return chunk.size();
+  }
+
+  @Override
+  public void flush(BiConsumer<PlannedEntry, String> failed) throws IOException {
+    for (PlannedEntry planned : chunk) {
+      try {
+        sendAddCommands(planned);
+      } catch (ClosedChannelException e) {
+        throw e;
+      } catch (IOException e) {
+        failed.accept(planned, String.valueOf(e.getMessage()));
+      }
+    }
+  }
+
+  @Override
+  public boolean preservesTimestamps(PlannedEntry planned) {
+    return false;
+  }
+
+  void sendAddCommands(PlannedEntry planned) throws IOException {
+    for (int i = hitsToWrite(planned, hits); i > 0; i--) {
+      sendCommand('+', planned.address());
+    }
+  }
+
+  /** Deletes the address from the kernel table. */
+  void remove(RecentAddress address) throws IOException {
+    sendCommand('-', address);
+  }
+
+  /** Returns how many {@code +addr} commands to send for an entry under the given policy. */
+  static int hitsToWrite(PlannedEntry planned, TablePolicy.Hits hits) {
+    if (hits == TablePolicy.Hits.PRESENCE) {
+      return 1;
+    }
+    int before = planned.existingRow() == null ? 0 : planned.existingRow().stamps();
+    return Math.max(1, planned.entry().stamps() - before);
+  }
+
+  private void sendCommand(char command, RecentAddress address) throws IOException {
+    buffer.clear().put((byte) command);
+    address.print(buffer);
+    buffer.put((byte) '\n').flip();
+    commands.write(buffer);
+  }
+}
