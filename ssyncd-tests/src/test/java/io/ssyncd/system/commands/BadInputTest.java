@@ -16,12 +16,16 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
@@ -33,6 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("long")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class BadInputTest {
   private static final Logger log = LoggerFactory.getLogger(BadInputTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
@@ -113,12 +118,18 @@ class BadInputTest {
    */
   @Test
   void doesNotLogEveryRetryAgainstABrokenPound() throws IOException {
-    long before = linesAbout("http odd could not be written");
+    int before = failedWriteMessages().size();
     try (FakePound pound = FakePound.listenOn(leader.poundSocket("odd"))) {
       pound.sendOnConnectThenClose(new byte[0]);
       cluster.awaitThat("it was tried many times", () -> pound.connections() >= 8);
     }
-    assertThat(linesAbout("http odd could not be written") - before).isLessThan(3);
+    List<String> messages = failedWriteMessages();
+    assertThat(messages).isNotEmpty();
+    // The cause may alternate between a closed connection and a broken pipe, and each change is
+    // logged.
+    for (int i = before + 1; i < messages.size(); i++) {
+      assertThat(messages.get(i)).isNotEqualTo(messages.get(i - 1));
+    }
   }
 
   @Test
@@ -141,7 +152,9 @@ class BadInputTest {
     }
   }
 
+  /** Runs first, because it counts the sessions of a farm to which another test adds one. */
   @Test
+  @Order(1)
   void poundConfigErrorIsReportedWithLineAndBlocksWrites() throws IOException {
     String good = Files.readString(oddConfig);
     leader.pound("odd").start();
@@ -204,8 +217,14 @@ class BadInputTest {
     }
   }
 
-  private static long linesAbout(String text) {
-    return leader.readDaemonLog().lines().filter(line -> line.contains(text)).count();
+  /** Returns the logged failures to write to the broken Pound, without their timestamps. */
+  private static List<String> failedWriteMessages() {
+    return leader
+        .readDaemonLog()
+        .lines()
+        .filter(line -> line.contains("http odd: The replicated records could not be restored"))
+        .map(line -> line.substring(line.indexOf(' ')))
+        .toList();
   }
 
   private static String warnings(DaemonMember member) {
