@@ -42,6 +42,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   /** The write requests that the sink received, in order. */
   final List<WriteOrder> orders = new CopyOnWriteArrayList<>();
 
+  /** The records that the sink was asked to write after a merge, in order. */
+  final List<SessionRecord> mergedRecords = new CopyOnWriteArrayList<>();
+
+  /** Maps a local key to its replicated form, as Pound's endpoint maps positions to labels. */
+  final Map<SessionKey, SessionKey> replicatedKeys = new ConcurrentHashMap<>();
+
   final AtomicInteger failures = new AtomicInteger();
   final AtomicInteger mismatches = new AtomicInteger();
   public final AtomicInteger writing = new AtomicInteger();
@@ -153,6 +159,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public Feed feed() {
     return feed;
+  }
+
+  @Override
+  public Optional<SessionKey> kept(SessionKey local) {
+    return Optional.ofNullable(replicatedKeys.get(local));
   }
 
   @Override
@@ -312,6 +323,13 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     } finally {
       writing.decrementAndGet();
     }
+  }
+
+  @Override
+  public void writeMerged(WriteOrder order, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    mergedRecords.addAll(records);
+    SessionSink.super.writeMerged(order, records);
   }
 
   private List<ScopeReport> guardedWrite(WriteOrder order)

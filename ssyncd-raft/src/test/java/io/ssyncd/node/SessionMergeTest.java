@@ -10,6 +10,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionRecord;
@@ -270,6 +271,31 @@ class SessionMergeTest {
 
     until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     assertThat(cluster.farmEndpoint("a").failures).hasValue(0);
+  }
+
+  /** The leader moves sessions to labelled keys as soon as all members support labels. */
+  @Test
+  void mergedSessionIsWrittenIfItsKeyChangesWhileItIsQueued() throws Exception {
+    startLedByA();
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
+    HttpSession first = session("first", 5);
+    HttpSession forwarded = session("old-key", 5);
+    HttpSession moved = session("new-key", 5);
+    pound.replicatedKeys.put(forwarded.key(), moved.key());
+    CountDownLatch stalled = new CountDownLatch(1);
+    pound.gate = stalled;
+    cluster.farmEndpoint("b").putRecord(first);
+    until(() -> pound.writing.get() == 1);
+    cluster.farmEndpoint("b").putRecord(forwarded);
+    until(() -> metric("b", "sessions_forwarded") == 2);
+
+    pound.intake.offer(new Mutation.Put(moved));
+    pound.intake.offer(new Mutation.Delete(forwarded.key()));
+    until(() -> replicatedSession("a", "old-key") == null);
+    stalled.countDown();
+
+    until(() -> pound.orders.stream().filter(WriteOrder::serving).count() == 2);
+    assertThat(pound.mergedRecords).containsExactly(first, moved);
   }
 
   @Test

@@ -1,8 +1,9 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
-import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.LeaderTerm;
@@ -118,7 +119,7 @@ final class MergedRecordWriter {
     var unused =
         local
             .writer()
-            .submit(end -> write(end.sink(), keys))
+            .submit(end -> write(end, keys))
             .whenComplete((took, error) -> loop.execute(() -> onWriteEnded(keys, took, error)));
   }
 
@@ -140,11 +141,11 @@ final class MergedRecordWriter {
   }
 
   /** Writes the records with the given keys and returns how long the write took. */
-  private Duration write(SessionSink sink, Set<SessionKey> keys)
+  private Duration write(Endpoint endpoint, Set<SessionKey> keys)
       throws IOException, InterruptedException {
     long began = System.nanoTime();
     try {
-      sink.writeMerged(writeOrderFor(keys), currentRecords(keys));
+      endpoint.sink().writeMerged(writeOrderFor(keys), currentRecords(keys, endpoint));
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -160,8 +161,18 @@ final class MergedRecordWriter {
    * Returns the current replicated records with the given keys. Called just before a write, so that
    * records deleted since they were queued are left out.
    */
-  private List<SessionRecord> currentRecords(Set<SessionKey> keys) {
-    return keys.stream().map(table::get).filter(Objects::nonNull).toList();
+  private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords aliases) {
+    return keys.stream().map(key -> currentRecord(key, aliases)).filter(Objects::nonNull).toList();
+  }
+
+  /**
+   * Returns the replicated record for a queued key, even if the leader has since moved the record
+   * to another key, such as from a Pound service's position to its label. A move adds the new key
+   * before it deletes the old one, so one of the two lookups finds the record.
+   */
+  private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords aliases) {
+    SessionRecord record = table.get(key);
+    return record != null ? record : aliases.other(key, table);
   }
 
   private void onWriteEnded(
