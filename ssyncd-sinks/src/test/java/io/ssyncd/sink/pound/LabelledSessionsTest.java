@@ -10,6 +10,7 @@ import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -221,8 +222,11 @@ class LabelledSessionsTest extends PoundFixture {
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     endpoint.source().start(slow);
-    awaitWithTimeout().until(() -> pending.size() == 2);
-    pending.values().forEach(table::apply);
+    // The move queues a Put and a Delete. The newer local session then replaces that Put.
+    SessionRecord newer = endpoint.kept(session(0, 0, 1, "anna", 0)).orElseThrow();
+    awaitWithTimeout()
+        .until(() -> pending.size() == 2 && pending.containsValue(new Mutation.Put(newer)));
+    List.copyOf(pending.values()).forEach(table::apply);
     assertThat(table.size()).isEqualTo(1);
     assertThat(endpoint.here(replicatedSession("anna")))
         .hasValueSatisfying(local -> assertThat(((HttpSession) local).backend()).isEqualTo(1));
