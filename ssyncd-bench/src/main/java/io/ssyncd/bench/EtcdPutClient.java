@@ -151,7 +151,8 @@ final class EtcdPutClient implements AutoCloseable {
       case DATA -> streamsWithResponse.add(streamId);
       case HEADERS -> {
         if ((flags & END_STREAM) != 0) {
-          // A gRPC error response has trailers without a preceding DATA frame.
+          // A successful gRPC response has a DATA frame before its trailers. If this stream had no
+          // DATA frame, etcd has reported an error.
           if (!streamsWithResponse.remove(streamId)) {
             throw new IOException("etcd refused a put");
           }
@@ -166,7 +167,7 @@ final class EtcdPutClient implements AutoCloseable {
       }
       case RESET, GO_AWAY -> throw new IOException("etcd gave up a connection or a put");
       default -> {
-        // Other frame types do not affect put requests.
+        // Ignore all other HTTP/2 frame types, because they do not affect put requests.
       }
     }
     return false;

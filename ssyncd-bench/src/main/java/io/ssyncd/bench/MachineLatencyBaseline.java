@@ -77,8 +77,8 @@ final class MachineLatencyBaseline {
         socket.getOutputStream().write(read);
       }
     } catch (IOException closed) {
-      // The echo thread can ignore the I/O error, because the measuring thread also sees the closed
-      // connection and reports it.
+      // Ignore the I/O error in this echo thread. The thread that measures the round trips also
+      // sees the closed connection, and reports the error.
       return;
     }
   }

@@ -48,7 +48,7 @@ public class ParserBenchmark {
   @Param({"1", "8", "20"})
   public int stamps;
 
-  /** The address family of the rows. */
+  /** The IP version of the addresses in the generated xt_recent rows. */
   @Param({"ipv4", "ipv6"})
   public String family = "ipv4";
 

@@ -247,8 +247,9 @@ public final class PoundDrill {
   }
 
   /**
-   * Returns the farms whose replication is incomplete: at least one running balancer holds fewer
-   * sessions than the farm's listener has clients.
+   * Returns the farms whose sessions are not fully replicated yet. A farm is included if any
+   * running balancer holds fewer sessions than the test clients have created on the farm's
+   * listener.
    */
   private Set<String> farmsWithMissingSessions() {
     Set<String> missing = new LinkedHashSet<>();

@@ -78,8 +78,8 @@ final class ReplicationGapMonitor implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    // Stop the Pound simulator's continuous session creation. Any new "rate" command cancels the
-    // running one, so send a minimal "rate" command.
+    // Stop the Pound simulator from creating sessions. A new "rate" command cancels the previous
+    // one, so replace the running command with one that finishes almost at once.
     pound.runSimulatorCommand("rate 1 1 end");
     pound.runSimulatorCommand("wait");
     for (WatchStream stream : streams) {

@@ -15,7 +15,7 @@ import java.util.List;
  * last.
  */
 final class RollingUpgradeBenchmark {
-  /** The timeout of each client request. It is shorter than a browser's timeout. */
+  /** The timeout of each client request. A browser would wait longer than this. */
   private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(10);
 
   private final Path directory;

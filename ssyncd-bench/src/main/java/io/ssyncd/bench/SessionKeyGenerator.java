@@ -8,8 +8,8 @@ package io.ssyncd.bench;
  */
 record SessionKeyGenerator(String prefix) {
   /**
-   * The typical length of a generated key, in characters. The length is exact if the key ends in a
-   * six-digit number, as most benchmark keys do.
+   * The length of a generated key, in characters, if the key's number has six digits. Most
+   * benchmark keys have this length.
    */
   static final int LENGTH = 32;
 

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
  */
 final class SessionScalingBenchmark {
   /**
-   * The maximum number of sessions in one measurement of the replication rate. If the benchmark
-   * adds more sessions to reach the next session count, only the last ones are timed.
+   * The maximum number of new sessions over which the replication rate is measured. If one step of
+   * the benchmark adds more sessions than this, only the last ones are timed.
    */
   private static final int MAX_TIMED_SESSIONS = 50_000;
 
@@ -165,9 +165,9 @@ final class SessionScalingBenchmark {
   }
 
   /**
-   * Returns whether at least one follower's Pound holds all replicated sessions. The method does
-   * not require both followers, because the benchmark has killed one follower's daemon. That
-   * follower's Pound may have stopped sending session events.
+   * Returns whether at least one follower's Pound holds all replicated sessions. One follower is
+   * enough, because the benchmark killed the other follower's daemon earlier. A Pound whose daemon
+   * was killed may stop reporting its sessions.
    */
   private static boolean isAnyStandbyInSync(DaemonCluster cluster) {
     return cluster.followers().stream()

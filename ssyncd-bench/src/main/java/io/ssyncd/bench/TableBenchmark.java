@@ -60,9 +60,9 @@ public class TableBenchmark {
   private static final int IPV4_BYTES = 4;
 
   /**
-   * The byte offset of the sequence number in an encoded log entry. The preceding fields are the
-   * format version (1 byte), the entry type (1), the member name "lb1" (1 + 3) and the number of
-   * the leader's epoch (8).
+   * The byte offset of the sequence number in an encoded log entry. These fields precede the
+   * sequence number: the format version (1 byte), the entry type (1 byte), the member name "lb1"
+   * with its length prefix (4 bytes), and the leader's epoch (8 bytes).
    */
   private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 

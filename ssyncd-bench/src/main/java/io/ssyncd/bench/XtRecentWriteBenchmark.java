@@ -160,7 +160,7 @@ public final class XtRecentWriteBenchmark {
   }
 
   /**
-   * The throughput of one write.
+   * The throughput of one round of writing all xt_recent entries to the kernel.
    *
    * @param entriesPerSecond entries per second of wall-clock time
    * @param entriesPerCpuSecond entries per second of CPU time, which equals the wall-clock rate on

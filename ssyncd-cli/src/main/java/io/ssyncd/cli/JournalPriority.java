@@ -22,11 +22,13 @@ public final class JournalPriority extends ClassicConverter {
   }
 
   /**
-   * Detects whether standard error is the journal. Child processes inherit {@code JOURNAL_STREAM}
-   * even if their output is redirected, so systemd.exec(5) requires a comparison with the actual
-   * stream.
+   * Detects whether standard error is connected to the systemd journal. The variable {@code
+   * JOURNAL_STREAM} alone does not prove this, because a child process inherits it even if the
+   * child's output is redirected. Its value is therefore compared with the device and inode of
+   * standard error; see systemd.exec(5).
    *
-   * @param journalStream the journal connection as {@code DEVICE:INODE}; null outside systemd
+   * @param journalStream the value of {@code JOURNAL_STREAM}, as {@code DEVICE:INODE}; null outside
+   *     systemd
    */
   JournalPriority(@Nullable String journalStream, Path standardError) {
     journal = journalStream != null && isJournalStream(journalStream, standardError);

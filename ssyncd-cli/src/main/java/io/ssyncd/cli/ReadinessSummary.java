@@ -81,9 +81,9 @@ public final class ReadinessSummary {
   }
 
   /**
-   * Describes the drawbacks of a failover to each member, such as a delay, in one sentence each.
-   * Only drawbacks that raise no warning are included, for example those that the operator
-   * configured deliberately.
+   * Returns sentences that describe the expected drawbacks of a failover to each member, such as a
+   * delay. Drawbacks that the status already reports as warnings are left out. The remaining ones
+   * include those that the operator configured deliberately.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

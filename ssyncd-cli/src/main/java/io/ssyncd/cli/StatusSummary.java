@@ -15,8 +15,8 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * Builds the summary lines at the top of {@code status} from its JSON document. The caller supplies
- * the function that formats names.
+ * Builds the summary lines at the top of the {@code ssyncdctl status} output from the daemon's JSON
+ * response. Methods that print member names take a function that formats each name.
  */
 public final class StatusSummary {
   /** The maximum number of names in a list; further names are only counted. */
@@ -27,7 +27,10 @@ public final class StatusSummary {
 
   private StatusSummary() {}
 
-  /** Returns the leader's name and current activity. */
+  /**
+   * Returns the leader's name and what the leader is doing, such as taking over or replicating its
+   * changes.
+   */
   public static String describeLeader(ClusterView status, UnaryOperator<String> formatName) {
     Optional<String> leader = status.leader();
     if (status.members().isEmpty()) {
@@ -137,9 +140,9 @@ public final class StatusSummary {
   }
 
   /**
-   * Counts the reachable members that are in maintenance mode, by counting the status's maintenance
-   * warnings. A warning from ssyncd 1.0.0 does not name its member, so that member is assumed to be
-   * reachable.
+   * Counts the reachable members that are in maintenance mode. The status contains one maintenance
+   * warning for each member in that mode. In ssyncd 1.0.0 the warning does not name the member, so
+   * reachability cannot be checked and the member is always counted.
    */
   private static long countMembersInMaintenance(ClusterView status) {
     return warningsOfType(status, WarningCatalogue.OUT_OF_SERVICE)

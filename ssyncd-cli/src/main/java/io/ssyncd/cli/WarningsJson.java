@@ -14,14 +14,16 @@ import java.util.List;
 public final class WarningsJson {
   private WarningsJson() {}
 
-  /** Encodes the warnings in their order. */
   public static ArrayNode encode(List<Warning> warnings) {
     ArrayNode list = JsonNodeFactory.instance.arrayNode();
     warnings.forEach(warning -> list.add(encode(warning)));
     return list;
   }
 
-  /** Encodes one warning, with the severity and advice from the catalogue. */
+  /**
+   * Encodes one warning as JSON, and adds the severity and advice that {@link WarningCatalogue}
+   * defines for the warning.
+   */
   public static ObjectNode encode(Warning warning) {
     ObjectNode node = JsonNodeFactory.instance.objectNode();
     node.put("code", warning.code());

@@ -156,8 +156,8 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setColorScheme(TerminalColours.helpColourScheme());
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
-      // The help output groups the commands under headings only if more than one command class was
-      // loaded.
+      // Group the commands under headings in the help output. This is unnecessary if only the
+      // invoked command was loaded.
       GroupedCommandListRenderer.install(line);
     }
     configureExitCodes(line);

@@ -140,10 +140,9 @@ final class DaemonRunner {
           registerFileSetReloads(reload, sets);
         }
       }
-      // keepalived detects a running daemon by the process name "ssyncd", so set that name only
-      // after the member has started. With an earlier rename, keepalived could mistake "ssyncd
-      // --check" for a running daemon. It could also trust a stale track file that the previous
-      // daemon left behind.
+      // Rename the process to "ssyncd" only after the member has started, because keepalived treats
+      // that name as a running daemon. With an earlier rename, keepalived could mistake "ssyncd
+      // --check" for the daemon, or trust a stale track file from the previous daemon.
       if (setsProcessName) {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
@@ -315,8 +314,8 @@ final class DaemonRunner {
    */
   private void stopOnSignal(CompletableFuture<Void> stopped) {
     // Block the JVM's exit until the daemon has shut down cleanly, even if "ssyncdctl quit" began
-    // the shutdown. Exiting earlier would drop the connection to Pound abruptly, after which Pound
-    // stops sending session events.
+    // the shutdown. An earlier exit would drop the connection to Pound abruptly. After such a drop,
+    // Pound stops sending session events.
     requestStop();
     stopped.join();
   }

@@ -129,7 +129,8 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /**
-   * Returns the paths to check, as {@code Path} or {@code String} values, keyed by setting name.
+   * Returns the files whose permissions are checked, keyed by the name of the setting that
+   * configures each file. Each value is a {@code Path} or a {@code String}.
    */
   private Map<String, Object> filesToCheck() {
     Map<String, Object> files = new TreeMap<>();

@@ -45,15 +45,18 @@ final class FreeDiskSpaceWaiter {
   }
 
   /**
-   * Returns whether the free disk space is too low to restart the member. The daemon also uses this
-   * check to tell whether a full disk stopped the member. The threshold is 25% above the configured
-   * minimum, so a full disk is recognized even if a little space has been freed since.
+   * Returns whether the free disk space is below the restart threshold, which is 25% above the
+   * configured minimum.
+   *
+   * <p>After the member has stopped, the daemon also calls this method to find out whether a full
+   * disk was the cause. The 25% margin keeps that diagnosis correct if a little space was freed in
+   * the meantime.
    */
   boolean isFreeSpaceBelowRestartThreshold() {
     return freeBytes() < restartThresholdBytes;
   }
 
-  /** Returns the message that explains the wait to operators. */
+  /** Returns the message that tells operators that the daemon is waiting for free disk space. */
   String statusMessage() {
     return statusMessage;
   }

@@ -230,10 +230,11 @@ public final class Main implements Callable<Integer> {
   }
 
   /**
-   * Prints the result of {@code ssyncd --check} for a valid configuration file. Warnings come
-   * first, followed by a summary line such as "lb1 is fine". A check that could not run produces
-   * only a note. Such a check does not change the summary line, because scripts may match that
-   * line.
+   * Prints the result of {@code ssyncd --check} for a valid configuration file: first the warnings,
+   * then a summary line such as "lb1 is fine".
+   *
+   * <p>If one of the host checks could not run, only a note is printed. The summary line stays the
+   * same in that case, because scripts may match it.
    */
   private static void printCheckResult(Settings settings, Path file) {
     SetupCheck setup = new SetupCheck(settings);

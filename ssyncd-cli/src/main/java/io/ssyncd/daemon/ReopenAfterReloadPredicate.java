@@ -6,18 +6,18 @@ import java.util.Collection;
 import java.util.function.Predicate;
 
 /**
- * Selects the farms, tables and maps whose local connections must be reopened after a configuration
- * reload. A connection is reopened if one of its own settings, or a setting for its whole record
- * kind, has changed.
+ * Decides whether a configuration reload requires reopening the connection to Pound or the kernel
+ * for a farm, table or map. Reopening is required if a setting of that farm, table or map has
+ * changed. It is also required if a setting of the whole record kind, such as http, has changed.
  *
  * @param keys the configuration keys that changed
  */
 record ReopenAfterReloadPredicate(Collection<String> keys) implements Predicate<Feed> {
   /**
-   * Matches the configuration keys whose change does not require reopening the connection to Pound
-   * or the kernel. These keys end in {@code enabled}, {@code materialise} or {@code
-   * materialise-interval}. The two {@code materialise} keys control a standby's continuous writes
-   * to its own Pound or kernel.
+   * Matches the configuration keys that can change without reopening the connection to Pound or the
+   * kernel. These keys end in {@code enabled}, {@code materialise} or {@code materialise-interval}.
+   * ("Materialise" is the configuration's word for a standby continuously writing replicated
+   * records to its own Pound or kernel.)
    */
   private static final String KEYS_WITHOUT_REOPEN = ".*\\.(materialise(-interval)?|enabled)";
 

@@ -9,8 +9,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
 /**
- * The registry of additional replicated state machines, such as file sets, that can be created from
- * the settings alone.
+ * Lists the factories of the optional replicated services, such as file sets. Each factory needs
+ * only the daemon's settings to create its service.
  */
 public final class Services {
   private static final List<Function<Settings, Optional<ClusterService>>> ALL =

@@ -6,20 +6,25 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages one dataset on the local disk. Used by one thread.
+ * Manages one ZFS or btrfs dataset on the local disk. The dataset is either live (writable by
+ * applications) or a read-only replica. Used by one thread.
  *
- * <p>A replica becomes live through {@link #prepareToGoLive} and {@link #goLive}. A live dataset
- * becomes a replica through {@link #takeOffline}, a last snapshot, and {@link #convertToReplica}.
+ * <p>To make a replica live, call {@link #prepareToGoLive} and then {@link #goLive}. To turn a live
+ * dataset into a replica, call {@link #takeOffline}, take a last snapshot, and call {@link
+ * #convertToReplica}.
  *
  * <p>The process may crash between any two commands. After {@link #recoverInterruptedOperations},
- * the last complete generation, or a later one, is still complete. Conflicting data is never
- * destroyed; it becomes a preserved copy whose name contains the {@code epoch} argument.
+ * the disk has a complete snapshot that is at least as new as the last complete one before the
+ * crash.
+ *
+ * <p>Conflicting data is never destroyed. It is renamed and kept for the operator as a "preserved
+ * copy", whose name contains the {@code epoch} argument.
  */
 public interface DatasetDriver {
   /**
-   * Signals that a replication cycle or a request is starting. Until the next call, the driver may
-   * briefly cache snapshot listings, provided that it changes nothing on disk. Caching is off
-   * before the first call.
+   * Signals the start of a periodic replication cycle or of a request. From now on, the driver may
+   * briefly cache its snapshot listings, until it changes the disk or this method is called again.
+   * Before the first call, nothing is cached.
    */
   default void beginReplicationCycle() {}
 
@@ -45,8 +50,9 @@ public interface DatasetDriver {
   List<DatasetSnapshot> snapshots() throws IOException;
 
   /**
-   * Makes the data that already exists at the applications' location the source of replication.
-   * That data supersedes any local replica. Returns the dataset's ID.
+   * Starts using the existing dataset at the location that applications use as the source of
+   * replication. It takes precedence over any replica on this host. Returns the dataset's ZFS GUID
+   * or btrfs UUID.
    */
   String adoptExistingDataAsLiveDataset(long epoch) throws IOException;
 
@@ -64,9 +70,9 @@ public interface DatasetDriver {
   long takeSnapshot(GenerationName name, @Nullable GenerationName base) throws IOException;
 
   /**
-   * Makes the live dataset inaccessible to applications. Unrelated data at the live location
-   * becomes a preserved copy. Fails with {@link DatasetException.FailureReason#BUSY} if the dataset
-   * is in use.
+   * Makes the writable dataset inaccessible to applications. If its location holds some other data
+   * instead, that data is moved away and kept for the operator. Fails with {@link
+   * DatasetException.FailureReason#BUSY} if the dataset is in use.
    */
   void takeOffline(long epoch) throws IOException;
 
@@ -91,8 +97,8 @@ public interface DatasetDriver {
   String prepareToGoLive(GenerationName newest, long epoch) throws IOException;
 
   /**
-   * Makes the dataset available to applications: moves it to their configured location and verifies
-   * that it is accessible. Follows {@link #prepareToGoLive} or {@link #takeOffline}.
+   * Moves the dataset to the location that applications use, and verifies that it is accessible
+   * there. Call this after {@link #prepareToGoLive}, or to undo {@link #takeOffline}.
    */
   void goLive(long epoch) throws IOException;
 
@@ -108,24 +114,29 @@ public interface DatasetDriver {
   void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
   /**
-   * Prunes the given snapshots without losing data.
+   * Removes obsolete snapshots from replication without losing data.
    *
-   * <p>A snapshot is destroyed if a later snapshot supersedes it, or if {@link #takeSnapshot} has
-   * just found it identical to its base. Any other snapshot becomes a preserved copy, which stays
-   * on disk until an operator drops it. A snapshot on which a preserved copy depends is never
-   * destroyed.
+   * <p>A snapshot is destroyed only if a later snapshot supersedes it, or if {@link #takeSnapshot}
+   * has just found that it contains no changes.
+   *
+   * <p>Any other snapshot is kept until an operator drops it (a "preserved copy"). A snapshot on
+   * which such a copy depends is never destroyed.
    *
    * @param bases the snapshots that other members need for incremental transfers; they are kept as
    *     bookmarks if the file system supports bookmarks
    */
   void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
 
-  /** Returns the free space, the preserved copies and the problems that affect this dataset. */
+  /**
+   * Returns the state of this dataset's disk: free space, data that was set aside for the operator,
+   * and any problems.
+   */
   DiskStatus diskStatus() throws IOException;
 
   /**
-   * Destroys one of the {@link DiskStatus#preservedCopies}, and returns the names of its datasets,
-   * snapshots and subvolumes.
+   * Destroys data that was set aside for the operator, given its name from {@link
+   * DiskStatus#preservedCopies}. Returns the names of the datasets, snapshots and subvolumes that
+   * held the data.
    */
   List<String> dropPreservedCopy(String copyName, boolean dryRun) throws IOException;
 

@@ -52,18 +52,18 @@ public record DatasetStatus(
       @Nullable Duration age,
       long bytesBehind) {}
 
-  /** How a replica relates to the newest generation. */
+  /** How a replica compares with the leader's newest snapshot of the dataset. */
   public enum State {
-    /** The replica has the newest generation. */
+    /** The replica has the leader's newest snapshot. */
     SAME,
-    /** The replica has an earlier generation. */
+    /** The replica's newest snapshot is older than the leader's. */
     BEHIND,
     /**
-     * The replica has a generation that the live dataset does not descend from. That data will
-     * become a preserved copy.
+     * The replica has a snapshot that is not in the history of the leader's dataset. The diverged
+     * data will be set aside for the operator.
      */
     DIVERGED,
-    /** The member has no complete generation. */
+    /** The member has no complete snapshot of the dataset. */
     NONE
   }
 }

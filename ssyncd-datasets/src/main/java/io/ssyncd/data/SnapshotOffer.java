@@ -5,12 +5,21 @@ import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
 
-/** A complete dataset generation that can be pulled from a local or remote disk. Thread-safe. */
+/**
+ * A complete snapshot of a dataset that is available for transfer from a local or remote disk.
+ * Thread-safe.
+ */
 public interface SnapshotOffer {
-  /** Returns the ZFS datasets or the btrfs subvolume that make up the generation, parents first. */
+  /**
+   * Returns the ZFS datasets (parents first), or the single btrfs subvolume, that the offered
+   * snapshot covers.
+   */
   List<Part> parts();
 
-  /** Returns how many parts may be transferred concurrently. */
+  /**
+   * Returns how many of the offered ZFS datasets or btrfs subvolumes may be transferred
+   * concurrently.
+   */
   default int maxConcurrentStreams() {
     return 1;
   }
@@ -31,8 +40,8 @@ public interface SnapshotOffer {
    */
   record Part(String path, String id, List<String> bases, Map<String, String> properties) {
     /**
-     * Returns whether a replica whose newest snapshot has this ID needs at most an incremental
-     * transfer.
+     * Returns whether a replica can be updated without a full transfer, given the ID of its newest
+     * snapshot. Also returns true if the replica is already up to date.
      */
     public boolean canUpdateIncrementallyFrom(String snapshotId) {
       return id.equals(snapshotId) || bases.contains(snapshotId);

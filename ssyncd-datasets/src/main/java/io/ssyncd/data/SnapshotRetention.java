@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
  * clock jump therefore does not delete the history.
  */
 public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
-  /** The maximum number of generations that a dataset retains. */
+  /** The maximum number of replicated snapshots that are retained for one dataset. */
   public static final int MAX_GENERATIONS = 64;
 
   /**

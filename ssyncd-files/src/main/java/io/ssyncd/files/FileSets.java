@@ -26,17 +26,20 @@ public interface FileSets extends AutoCloseable {
   List<FileSetVersion> history(String set);
 
   /**
-   * Publishes a directory as a new version.
+   * Publishes a directory as a new version of a file set. If nothing has changed, the result is the
+   * current version.
    *
-   * @param from a directory to publish instead of the live directory; empty for the live one
+   * <p>The future fails with {@link RefusedException} if the files are rejected or another version
+   * was published first. It may also fail with {@link java.io.IOException} or {@link
+   * io.ssyncd.log.LogUnavailableException}.
+   *
+   * @param from the directory to publish; empty for the file set's own directory
    * @param note a comment to store with the version
-   * @param dryRun whether to only stage and check the version on all members, and then drop it
+   * @param dryRun whether to only stage and check the version on all members, and then drop it. The
+   *     dry run succeeded if the result's {@link FileSetVersion#why} is null
    * @param force whether to publish even if more than half of the previous files are missing
-   * @return a future that completes when the version is proven, dropped or rolled back, as its
-   *     state shows. A successful dry run has no {@link FileSetVersion#why}. If nothing changed,
-   *     the current version is returned. The future fails with {@link RefusedException} (also if
-   *     another version was published first), {@link java.io.IOException} or {@link
-   *     io.ssyncd.log.LogUnavailableException}
+   * @return a future that completes when the version has been rolled out successfully, dropped or
+   *     rolled back; the version's state tells which
    */
   CompletableFuture<FileSetVersion> publish(
       String set, Optional<Path> from, String note, boolean dryRun, boolean force);
@@ -98,7 +101,7 @@ public interface FileSets extends AutoCloseable {
   void reconfigure(FileSet set);
 
   /**
-   * Stops all file set activity on this host. The installation of a version that is in progress is
+   * Stops all file set activity on this host. If a version is being installed, that installation is
    * completed first.
    */
   @Override

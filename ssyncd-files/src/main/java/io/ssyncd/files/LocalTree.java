@@ -46,9 +46,9 @@ public interface LocalTree extends AutoCloseable {
   long watchOverflowCount();
 
   /**
-   * Returns whether the last scan is stable enough to publish as a version. It is stable if no file
-   * has changed for the configured {@code settle} time. Files that the scan left out ({@link
-   * #withheldPaths}) may still be changing. A scan can become due before the files are stable.
+   * Returns whether the files in the last scan may be published, because none has changed for the
+   * configured {@code settle} time. Files that the scan left out ({@link #withheldPaths}) are
+   * ignored. The result can be false even when a scan is due.
    */
   boolean isStableEnoughToPublish();
 
@@ -61,8 +61,9 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Returns the paths whose local changes the last call of {@link #prepareForPublishing(Manifest,
-   * boolean)} left out of the new version.
+   * Returns the locally changed paths that were left out of the most recently prepared version,
+   * such as files that were still being written. See {@link #prepareForPublishing(Manifest,
+   * boolean)}.
    */
   default List<WithheldPath> pathsOmittedFromLastPublish() {
     return List.of();
@@ -103,14 +104,14 @@ public interface LocalTree extends AutoCloseable {
       throws IOException, RefusedException;
 
   /**
-   * Returns the manifest of the installed version. Also copies that version's file contents back
-   * into the blob store, as far as the live directory still has them.
+   * Returns the file list of the installed version. Also restores that version's file contents to
+   * the blob store, by copying those that are still present in the file set's directory.
    */
   Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException;
 
   /**
-   * Writes a version to a staging directory, and runs the check command as if it were at the live
-   * path.
+   * Writes a version to a staging directory, and validates it with the file set's check command.
+   * The command sees the staged files as if they were in the file set's real directory.
    *
    * @param progress repeatedly receives the number of entries written so far
    */
@@ -139,8 +140,8 @@ public interface LocalTree extends AutoCloseable {
 
   /**
    * Backs up the files that a rolled-back version had changed, so that those edits are not lost.
-   * The backups (conflict copies) are created from the blob store and listed in {@link
-   * #displacedEdits}. Skips changes that are still in the directory or already listed.
+   * The backups are created from the blob store and listed in {@link #displacedEdits}. A change is
+   * skipped if the directory still contains it, or if it already has a backup.
    *
    * @param before the version on which {@code rolledBack} was based
    */
@@ -153,10 +154,10 @@ public interface LocalTree extends AutoCloseable {
   }
 
   /**
-   * Tries to complete an interrupted installation of a version. If that fails, {@link #liveVersion}
-   * stays 0.
+   * Tries to complete an interrupted installation of a version. If that fails, the directory still
+   * counts as having no installed version, so {@link #liveVersion} returns 0.
    *
-   * @return the last version that the directory held completely, or 0 for none
+   * @return the number of the last version that was completely installed, or 0 for none
    */
   long resumeInterruptedInstall() throws IOException;
 
@@ -166,8 +167,8 @@ public interface LocalTree extends AutoCloseable {
   void recordEditHistory() throws IOException, RefusedException;
 
   /**
-   * Returns the conflict copies and undone changes that have been neither published nor dismissed,
-   * oldest first.
+   * Returns the local edits that installing a version has overwritten or reverted, oldest first.
+   * Omits edits that have since been published, or that an operator has dismissed.
    */
   List<DisplacedEdit> displacedEdits() throws IOException;
 
@@ -189,8 +190,8 @@ public interface LocalTree extends AutoCloseable {
   void dismissConflictCopies() throws IOException;
 
   /**
-   * Records that the files that this member published from its live directory have become the given
-   * version. Edits made since then are kept.
+   * Marks the given version as installed, because this member published it from its own directory.
+   * Edits made since the publication are kept.
    */
   void markPublished(long version, Manifest ours) throws IOException;
 

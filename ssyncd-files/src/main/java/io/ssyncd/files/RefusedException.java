@@ -31,7 +31,9 @@ public final class RefusedException extends Exception {
     SHRUNK,
     /** A file is still being written. */
     BUSY,
-    /** Another version was published first, or this host does not hold the current one yet. */
+    /**
+     * Another version was published first, or this host has not installed the current version yet.
+     */
     CONFLICT
   }
 

@@ -55,8 +55,8 @@ public final class ThreeWayMerge {
         }
       }
     }
-    // Keep the parent directories of a local edit, unless the incoming version replaced one with a
-    // file or link.
+    // Make the merged tree consistent. Drop an entry if one of its parent directories has become a
+    // file or link. Otherwise add any parent directories that the entry lacks.
     for (String path : List.copyOf(merged.keySet())) {
       if (isBelowFile(path, merged)) {
         merged.remove(path);
@@ -92,9 +92,10 @@ public final class ThreeWayMerge {
           ? withOwnerAndModeOf(content, incoming, GROUP_AND_OTHERS & ~local.mode())
           : content;
     }
-    // Take owner, group and mode from a single entry, because mixing the local and incoming values
-    // could grant access that neither allowed. Use the local values if only they changed, or if
-    // they changed and the local content is kept.
+    // Take owner, group and mode together from either the local or the incoming entry, because
+    // mixing them could grant access that neither allowed. Use the local entry if the incoming
+    // version left these attributes unchanged. If both sides changed them, use the entry whose
+    // content is kept.
     boolean accessChangedLocally = keepsLocal && !hasSameOwnerAndMode(local, base);
     TreeEntry access =
         accessChangedLocally || hasSameOwnerAndMode(incoming, base) ? local : incoming;

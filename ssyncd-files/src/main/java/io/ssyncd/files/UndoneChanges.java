@@ -20,9 +20,13 @@ public final class UndoneChanges {
   private UndoneChanges() {}
 
   /**
-   * Finds the deletions and the owner or mode changes from {@code base} to {@code edited} that
-   * {@code result} lacks. Returns each affected path with a description of its state in {@code
-   * edited}.
+   * Finds the local deletions, owner changes and mode changes that installing a version has
+   * reverted.
+   *
+   * @param base the entries before the local changes
+   * @param edited the entries after the local changes
+   * @param result the entries after the installation
+   * @return each affected path, with a description of its state in {@code edited}
    */
   public static SortedMap<String, String> findUndone(
       Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
@@ -52,9 +56,10 @@ public final class UndoneChanges {
     boolean lostOwner = !wanted.owner().equals(now.owner());
     boolean lostGroup = !wanted.group().equals(now.group());
     if (before == null || before.type() != wanted.type()) {
-      // A user created this path locally. If its content was overwritten, the conflict copy already
-      // preserves the mode, so report nothing. Also do not report removed group or world permission
-      // bits, because the merge removes those deliberately.
+      // A user created this path locally. If its content was overwritten, report nothing, because
+      // the backup of the overwritten file also preserves its mode. Otherwise report a lost owner,
+      // group or mode. Ignore permissions that were taken away from group or others, because the
+      // merge removes those deliberately.
       return ThreeWayMerge.hasSameContent(wanted, now)
           && (lostOwner || lostGroup || (lostBits & (OWNER_BITS | now.mode())) != 0);
     }

@@ -46,8 +46,8 @@ public record WithheldPath(String path, Cause cause) {
   }
 
   /**
-   * Returns the exception for an operation that cannot proceed without the withheld paths. The list
-   * must not be empty.
+   * Returns the exception for an operation that fails because the given paths cannot be published
+   * at present. The list must not be empty.
    */
   public static RefusedException toException(String prefix, List<WithheldPath> all) {
     boolean temporary =

@@ -27,8 +27,8 @@ public final class BatchBuilder {
   private final Map<Kind, Map<String, Integer>> scopeIndexes = new EnumMap<>(Kind.class);
 
   /**
-   * The format extensions to list in the batch's header: the codes of the record kinds in this
-   * batch that older releases cannot decode.
+   * The codes of the record kinds in this batch that older ssyncd releases cannot decode. They are
+   * listed in the log entry's header, so that such a release halts instead of skipping the entry.
    */
   private final SortedSet<Integer> forms = new TreeSet<>();
 
@@ -209,8 +209,8 @@ public final class BatchBuilder {
    * including the entry type.
    */
   private ByteBuffer allocateEntry(int type, int header) {
-    // Subtract the two bytes for the format version and entry type, because EntryCodec adds them to
-    // the length when it allocates the buffer.
+    // EntryCodec.allocateEntry expects the length without the two bytes for the format version and
+    // entry type. The header size includes those bytes, so subtract them.
     int length = header - 2 + scopes.position() + mutations.position();
     return EntryCodec.allocateEntry(forms, type, length);
   }

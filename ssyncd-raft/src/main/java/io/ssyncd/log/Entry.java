@@ -26,8 +26,9 @@ public sealed interface Entry {
   record Open(String ingester, UUID request) implements Entry {}
 
   /**
-   * Record changes that the leader read from its local proxy or kernel. A batch is applied only if
-   * its leader and epoch match the latest {@link Open} entry and it has the next sequence number.
+   * A log entry with changes to records (such as sticky sessions) that the leader read from its
+   * local proxy or kernel. A batch is applied only if it comes from the leader that committed the
+   * latest {@link Open} entry, belongs to that entry's epoch, and has the next sequence number.
    *
    * @param ingester the name of the proposing leader
    * @param epoch the log index of that leader's {@link Open} entry

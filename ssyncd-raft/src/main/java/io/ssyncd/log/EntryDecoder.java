@@ -72,8 +72,9 @@ final class EntryDecoder {
   }
 
   /**
-   * Reads the format extensions listed in the entry's header. An unknown record kind throws {@link
-   * UnsupportedEntryException}, because the entry must not be skipped.
+   * Reads the codes of the optional features that the log entry's header lists as required. Throws
+   * {@link UnsupportedEntryException} for the code of an unknown record kind, because skipping the
+   * entry would make this member diverge from the others.
    */
   private Set<Integer> readFormatExtensions() throws MalformedEntryException {
     int count = reader.readU8("number of forms");

@@ -40,7 +40,8 @@ public interface StateMachine {
   }
 
   /**
-   * Writes the complete state as a stream, because a second copy may not fit into memory.
+   * Writes the complete state to a stream. Streaming is used because a serialized copy of the state
+   * may not fit into memory.
    *
    * @throws IOException if writing fails; the log then halts the member instead of keeping an
    *     incomplete snapshot

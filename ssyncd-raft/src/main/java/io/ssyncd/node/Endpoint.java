@@ -68,24 +68,26 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns whether this endpoint also restores the records of {@code other}, a table or map that
-   * belongs to a different record kind. For example, after a farm is migrated from iptables to
-   * nftables, the nftables endpoint converts and writes the farm's xt_recent records. If the result
-   * is true, a {@link WriteOrder} for this endpoint may include {@code other}. Never blocks.
+   * Returns whether this endpoint converts and restores the records of a table or map that normally
+   * belongs to another type of endpoint. For example, after a farm is migrated from iptables to
+   * nftables, the nftables endpoint restores the farm's xt_recent records. Never blocks.
+   *
+   * @param other the table or map; if the result is true, a {@link WriteOrder} for this endpoint
+   *     may include it
    */
   default boolean takesIn(Scope other) {
     return false;
   }
 
   /**
-   * Tells this endpoint which of its tables another local endpoint restores instead. This endpoint
-   * should not report those tables as missing. For example, the nftables endpoint restores a farm's
-   * xt_recent tables after the farm is migrated to nftables. Called once after this endpoint is
+   * Tells this endpoint which of its tables are restored by another endpoint on this host, so that
+   * it does not report those tables as missing. For example, after a farm is migrated to nftables,
+   * the nftables endpoint restores the farm's xt_recent tables. Called once after this endpoint is
    * opened.
    *
-   * @param importedElsewhere tests whether another local endpoint {@linkplain #takesIn converts and
-   *     writes} a table's records when this member becomes the leader. The predicate may be called
-   *     at any time and never blocks
+   * @param importedElsewhere returns true for a table whose records another endpoint {@linkplain
+   *     #takesIn converts and writes} when this member becomes the leader. The predicate may be
+   *     called at any time and never blocks
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -144,9 +146,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void compare(TableView table) {}
 
   /**
-   * Returns which backends and other parts of the local proxy an operator has enabled or disabled,
-   * so that the next leader can apply the same settings. The node passes the bytes on unchanged;
-   * only the endpoints decode them. Never blocks.
+   * Returns the encoded list of the backends and other parts of the local proxy that an operator
+   * has enabled or disabled. The list is sent to the other members, so that the next leader can
+   * apply the same settings. Only endpoints interpret the encoding. Never blocks.
    *
    * @return empty if the settings are unknown
    */
@@ -155,8 +157,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Receives the leader's encoded list of enabled and disabled backends (see {@link #maintenance}).
-   * The endpoint applies the list to the local proxy during the next write. Never blocks.
+   * Receives the leader's encoded list of the backends that an operator has enabled or disabled
+   * (see {@link #maintenance}). The endpoint applies these settings to the local proxy the next
+   * time that it writes replicated records to the proxy. Never blocks.
    */
   default void learnMaintenance(Bytes leaderState) {}
 

@@ -61,10 +61,14 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns the display fields that identify a record within its farm, table or map. Operators can
-   * search the text fields {@code key}, {@code address} and {@code otherAddress} (the second host
-   * of a pair). If the key is {@linkplain Endpoint#isSecret secret}, only the field {@code key} is
-   * hidden, so no other field may reveal it. Binary bytes are decoded as ISO-8859-1.
+   * Returns the display fields that identify a record within its farm, table or map. Binary data is
+   * decoded as ISO-8859-1.
+   *
+   * <p>Operators can search three text fields: {@code key}, {@code address}, and {@code
+   * otherAddress} for a record with two IP addresses.
+   *
+   * <p>For a {@linkplain Endpoint#isSecret secret} key, the output hides only the field {@code
+   * key}. The other fields must therefore not reveal the key.
    */
   default Fields identityOf(SessionKey key) {
     return key instanceof OpaqueKey opaque ? Fields.of("key", opaque.key().latin1()) : Fields.NONE;
@@ -81,19 +85,21 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns the fields by which records are grouped and sorted when their counts are displayed,
-   * such as a session's Pound service. The fields are derived from the replicated key alone. Used
-   * only if {@link HostRecords#part} finds no group in this host's configuration.
+   * Describes the group that a record belongs to, such as a session's Pound service, using only the
+   * replicated key. Record counts are displayed and sorted by group. This method is the fallback
+   * for when {@link HostRecords#part} does not find the group in this host's configuration.
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;
   }
 
   /**
-   * Returns display fields for the backend to which a record routes its client. The fields are
-   * derived from the replicated record alone, and are used if {@link HostRecords#target} finds no
-   * backend in this host's configuration. The {@code top} command counts records by these fields,
-   * and skips records for which the result is {@link Fields#NONE}.
+   * Describes the backend to which a record routes its client, using only the replicated record.
+   * This is the fallback for when {@link HostRecords#target} does not find the backend in this
+   * host's configuration.
+   *
+   * <p>The {@code top} command counts records per backend. It skips a record if the result is
+   * {@link Fields#NONE}.
    */
   default Fields targetOf(SessionRecord record) {
     return Fields.NONE;

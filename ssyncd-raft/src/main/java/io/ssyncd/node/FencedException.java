@@ -2,8 +2,9 @@ package io.ssyncd.node;
 
 /**
  * Thrown when a write to the local proxy or kernel is aborted midway because it is no longer
- * permitted. Either the member lost leadership or, during standby sync, it stopped being a follower
- * or its Pound may be receiving traffic.
+ * permitted. A leader's write is aborted when the member loses leadership. A follower's write
+ * (standby sync) is aborted when the member stops being a follower, or when its Pound may be
+ * receiving client traffic.
  */
 public final class FencedException extends Exception {
   private static final long serialVersionUID = 1L;

@@ -30,8 +30,8 @@ public final class HostClock {
   public static final Duration LEAST_JUMP = Duration.ofSeconds(2);
 
   /**
-   * The largest backward clock step for which timestamps are corrected. After a larger step, the
-   * clock is assumed to have been wrong before the step.
+   * The largest backward clock step that ssyncd compensates for in record timestamps. A larger step
+   * is treated as the repair of a clock that was wrong, so the new time is used unchanged.
    */
   static final Duration MAX_CORRECTED_BACKWARD_STEP = Duration.ofDays(1);
 
@@ -171,8 +171,9 @@ public final class HostClock {
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardStepMs()
             : wallMinusMonotonicMs - medianWallMinusMonotonicMs();
-    // Ignore small changes of the measured clock error, so that measurement jitter does not shift
-    // record timestamps.
+    // Update the offset between this host's clock and cluster time. An offset close to zero counts
+    // as zero, and a small change of the offset is ignored, so that measurement jitter does not
+    // shift record timestamps.
     if (Math.abs(measured) < LEAST_JUMP.toMillis() / 2) {
       errorMs = 0;
     } else if (Math.abs(measured - errorMs) >= LEAST_JUMP.toMillis()) {

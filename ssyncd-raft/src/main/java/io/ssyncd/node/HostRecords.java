@@ -34,9 +34,9 @@ public interface HostRecords {
 
   /**
    * Converts a key from the local proxy or kernel into the form that the cluster replicates. For
-   * example, Pound identifies a service by its position in the configuration file, and the cluster
-   * identifies it by a label once all members support labels. Returns empty if the key is unknown
-   * locally or needs no conversion.
+   * example, Pound identifies a service by its position in the configuration file. Once all members
+   * support it, the cluster instead uses a label, which is an identifier that does not depend on
+   * that position. Returns empty if the key is unknown locally or needs no conversion.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
@@ -51,9 +51,9 @@ public interface HostRecords {
   }
 
   /**
-   * Returns the fields by which a record is grouped for display, such as the Pound service that
-   * holds the session on this host. Returns {@link Fields#NONE} if the record has no local
-   * equivalent, or if records of its kind are not grouped.
+   * Describes the group under which a record is displayed, such as the Pound service that holds the
+   * session on this host. Returns {@link Fields#NONE} if the record has no equivalent on this host,
+   * or if records of its kind are not grouped.
    */
   default Fields part(SessionKey replicated) {
     return Fields.NONE;
@@ -68,10 +68,10 @@ public interface HostRecords {
   }
 
   /**
-   * Looks up the same session under its alternative key, and returns null if the replicated state
-   * has no such record. After an upgrade, a session can temporarily be stored under two keys. The
-   * old key identifies the Pound service by its position in the configuration file, and the new key
-   * by a label.
+   * Finds a duplicate of a session in the replicated state. After an upgrade, one session can
+   * temporarily be stored under two keys. The old key identifies the Pound service by its position
+   * in the configuration file, and the new key by a position-independent label. Given either key,
+   * this method returns the record under the other key, or null if there is none.
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

@@ -19,12 +19,15 @@ import java.util.stream.Collectors;
  */
 public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
 
-  /** The key in {@link #subjects} for whether keepalived would assign the VIP to the member. */
+  /**
+   * The name of the readiness check, in {@link #subjects}, that reports whether keepalived would
+   * assign the VIP to this member after a failover.
+   */
   public static final String VIP = "vip";
 
   /**
-   * The key in {@link #subjects} that is present while the daemon cannot report its readiness,
-   * because the daemon is starting, delayed or stuck.
+   * The name of the readiness entry, in {@link #subjects}, that marks a daemon as starting, delayed
+   * or stuck. The entry is present only while the daemon cannot run its normal readiness checks.
    */
   public static final String DAEMON = "daemon";
 
@@ -32,9 +35,9 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   public static final String MAINTENANCE = "maintenance";
 
   /**
-   * The key in {@link #subjects} for cluster faults that only this member can detect, such as a
-   * broken link to another member. A different leader would not fix these faults, so they do not
-   * affect the choice of leader.
+   * The name of the readiness entry, in {@link #subjects}, for cluster faults that only this member
+   * can detect, such as a broken link to another member. A different leader would not fix these
+   * faults, so they do not affect the choice of leader.
    */
   public static final String CLUSTER = "cluster";
 
@@ -64,8 +67,8 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   }
 
   /**
-   * Returns the resources that are not ready for a failover, except where the operator's
-   * configuration causes that deliberately.
+   * Returns the resources that are not ready for a failover because of a fault. A resource is
+   * omitted if the operator deliberately configured it in a way that leaves it unready.
    */
   public SortedMap<String, Readiness> problems() {
     SortedMap<String, Readiness> problems = new TreeMap<>(subjects);

@@ -56,7 +56,7 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /** Creates a status in which no member blocks a cluster upgrade. */
+  /** Creates a status with an empty list of members that still need a software upgrade. */
   public NodeStatus(
       String node,
       String role,

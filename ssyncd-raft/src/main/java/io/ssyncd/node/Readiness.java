@@ -103,14 +103,18 @@ public record Readiness(
   }
 
   /**
-   * Creates a readiness with the given failover impact and no pending records. The impact counts as
-   * a fault, and not as an intended result of the configuration.
+   * Creates a readiness result for a member to which a failover would have the given impact. The
+   * result has no backlog of unwritten records. It is reported as a fault, and not as a limitation
+   * that the operator configured on purpose.
    */
   public static Readiness of(Impact impact, String reason) {
     return new Readiness(impact, reason, 0, Duration.ZERO, /* deliberate= */ false);
   }
 
-  /** Returns a copy whose failover cost is marked as intended by the operator's configuration. */
+  /**
+   * Returns a copy that reports the failover impact as a limitation that the operator configured on
+   * purpose, and not as a fault.
+   */
   public Readiness asDeliberate() {
     return new Readiness(impact, reason, backlog, estimate, impact != Impact.NONE);
   }

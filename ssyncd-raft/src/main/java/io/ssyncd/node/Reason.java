@@ -33,8 +33,8 @@ public enum Reason {
   /** Several services on the session's port have the same name, so the target is ambiguous. */
   AMBIGUOUS_SERVICE,
   /**
-   * No service on the session's port has the expected name, but one has the session's backend and
-   * may have been renamed.
+   * The session's Pound service was probably renamed. No service on the session's port has the
+   * stored name, but a service with a different name has the session's backend.
    */
   RENAMED_SERVICE,
   /** The local kernel table has a different key or value type than the replicated record. */

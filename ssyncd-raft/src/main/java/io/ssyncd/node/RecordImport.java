@@ -29,8 +29,9 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   public abstract TableView table();
 
   /**
-   * Does nothing. For a local proxy, this call reports a restart and makes the node restore the
-   * proxy's sessions. An import has no such proxy to restore.
+   * Does nothing. Other {@link Intake} implementations use this method to learn that the local
+   * proxy has restarted and needs its sessions restored. Imported records do not come from a local
+   * proxy, so that case cannot occur here.
    */
   @Override
   public void replaced() {}

@@ -70,9 +70,10 @@ public record ScopeReport(
   }
 
   /**
-   * Returns the number of records that are missing on this host after the write, by cause. A key is
-   * either the name of a {@linkplain Reason#isFaultOfHost host-specific reason} for refusing
-   * records, or {@code mismatched} for records that were absent or different when read back.
+   * Returns how many records are missing on this host after the write, as a map from cause to
+   * count. A cause is the name of a {@linkplain Reason#isFaultOfHost problem on this host} that
+   * prevented a write, such as {@code table-full}. The additional cause {@code mismatched} counts
+   * the records that were written, but were absent or different when read back.
    */
   public SortedMap<String, Long> missing() {
     SortedMap<String, Long> missing = new TreeMap<>();

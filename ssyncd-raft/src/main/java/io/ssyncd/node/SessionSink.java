@@ -33,12 +33,14 @@ public interface SessionSink {
       throws IOException, InterruptedException, FencedException;
 
   /**
-   * Writes sessions that another load balancer created, and that the leader has added to the
-   * replicated state. The local proxy may be serving clients during the write. The sink must
-   * therefore not lose new local changes or overwrite newer local records. By default, this method
-   * calls {@link #write} for the affected farms, tables or maps.
+   * Writes sessions to the local proxy after they were created on another load balancer and the
+   * leader has added them to the replicated state. By default, this method calls {@link #write} for
+   * the affected farms, tables or maps.
    *
-   * @param order the write parameters for those farms, tables or maps, as created by {@link
+   * <p>The local proxy may be serving clients during the write. The sink must therefore not lose
+   * new local changes or overwrite newer local records.
+   *
+   * @param order the write parameters for the affected farms, tables or maps, as created by {@link
    *     WriteOrder#ofServing}
    * @param records the current replicated values of the added sessions
    */
@@ -68,20 +70,22 @@ public interface SessionSink {
   }
 
   /**
-   * Returns the farms, tables or maps that have lost the records that this sink wrote. A kernel
-   * table that was re-created is returned only once. The farm of a restarted proxy is returned on
-   * every call until its sessions are written again.
+   * Returns the farms, tables or maps that were emptied after this sink wrote records to them. A
+   * kernel table is emptied when it is re-created, and is then reported once. A farm is emptied
+   * when its proxy restarts, and is then reported on every call until its sessions are written
+   * again.
    *
-   * <p>On a follower that keeps its proxy and kernel up to date (standby sync), one thread polls
-   * this method several times a second. The calls must take at most 1% of that thread's time.
+   * <p>This method must be cheap. On a follower that keeps its proxy and kernel up to date (standby
+   * sync), one thread polls it several times a second. The calls must take at most 1% of that
+   * thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();
   }
 
   /**
-   * Returns whether the failures in an earlier write report are obsolete, because the affected
-   * records were deleted or the cause is fixed. Never blocks.
+   * Returns whether the write failures listed in the given report no longer matter. That is the
+   * case once the affected records have been deleted or the cause has been fixed. Never blocks.
    */
   default boolean isOver(ScopeReport report) {
     return false;

@@ -39,27 +39,32 @@ public interface SessionSource {
   }
 
   /**
-   * Switches the source to standby mode, in which it reports the records that clients create or use
-   * on this host, for forwarding to the leader. {@link #start} or {@link #stop} ends standby mode.
+   * Switches the source to standby mode, which is used while another member leads. In this mode,
+   * the source reports the records that clients create or use on this host, and the node forwards
+   * them to the leader. {@link #start} or {@link #stop} ends standby mode.
    *
-   * <p>The sink keeps writing replicated records meanwhile. The source must not disturb those
-   * writes, and must not report records that only the sink wrote. The source may be stopped or
-   * running when this method is called, and must lose no change while it switches modes.
+   * <p>During standby mode, ssyncd also writes replicated records to the same proxy or kernel. The
+   * source must not disturb those writes or report them as client activity.
    *
-   * @param sinceMs records that were last used before this time must not be reported. The time is
-   *     {@linkplain HostClock#clusterMillis cluster time} for a proxy, and this host's wall-clock
-   *     time for other record kinds.
+   * <p>The source may be stopped or running when this method is called. It must lose no change
+   * while it switches modes.
+   *
+   * @param sinceMs records that were last used before this time must not be reported. For a proxy,
+   *     this is {@linkplain HostClock#clusterMillis cluster time}, the median of the members'
+   *     clocks. For other record kinds, it is this host's wall-clock time.
    */
   default void startStandby(StandbyIntake intake, long sinceMs) {}
 
   /**
-   * Chooses the record that a follower forwards to the leader when the local record is newer than
-   * the replicated record and names a different backend. The default is the local record.
+   * Resolves a conflict on a follower: the local record of a session is newer than the replicated
+   * record, and names a different backend. Returns the record to forward to the leader, which by
+   * default is the local record.
    *
-   * <p>This host may have picked another backend only because it had not received the session yet.
-   * In that case, a source may return a record with the replicated backend and the local timestamp.
+   * <p>The local proxy may have picked its backend only because the replicated session had not
+   * arrived yet. In that case, a source may return a record with the replicated backend and the
+   * local timestamp.
    *
-   * <p>Called on one of the member's threads; must not block.
+   * <p>Must not block, because it is called on one of the member's own threads.
    */
   default SessionRecord reconcile(SessionRecord local, SessionRecord replicated) {
     return local;
@@ -80,9 +85,10 @@ public interface SessionSource {
   }
 
   /**
-   * Returns the number of local records that are not replicated because they were created before
-   * this member became leader. A setting such as {@code http.adopt} can exclude these records until
-   * their clients send another request. Returns 0 while the source is stopped. Never blocks.
+   * Returns the number of local records that already existed when this member became leader, and
+   * that are not replicated for that reason. Depending on settings such as {@code http.adopt}, such
+   * a record is replicated only after its client sends another request. Returns 0 while the source
+   * is stopped. Never blocks.
    */
   default long notAdopted() {
     return 0;

@@ -403,8 +403,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns a view that translates records between their replicated form and this host's proxy
-   * configuration.
+   * Returns an object that converts replicated records to the form that this host's proxy
+   * configuration uses, and back.
    */
   public HostRecords known() {
     return requireStarted().feeds;
@@ -434,8 +434,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns the better-prepared member to which this member would immediately transfer leadership
-   * if elected, or empty if it would stay leader. Never blocks.
+   * Returns the member to which this member would hand over leadership right after winning an
+   * election, because that member is better prepared to serve clients. Returns empty if this member
+   * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
     return Optional.ofNullable(requireStarted().transfers.betterPreparedSuccessor());
@@ -492,8 +493,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns whether this member has caught up with the Raft log since startup, so that an
-   * operator's {@code clear} command also empties its kernel tables. For tests.
+   * Returns whether this member has caught up with the Raft log since startup. Only after that
+   * point does an operator's {@code clear} command also empty this host's kernel tables. For tests.
    */
   boolean canApplyClearCommandsToKernel() {
     return requireStarted().clears.isStartupReadBarrierComplete();

@@ -3,10 +3,11 @@ package io.ssyncd.node;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The decision whether a planned handover should start now; see {@link SyncNode#checkTransfer}.
+ * The result of {@link SyncNode#checkTransfer}: whether a planned leadership transfer should start
+ * now.
  *
- * @param target the member that would lead; null if no member could
- * @param reason why to wait or to refuse; empty otherwise
+ * @param target the member that would become leader; null if no member is eligible
+ * @param reason why the transfer must wait or is refused; empty if it may start
  */
 public record TransferCheck(@Nullable String target, Verdict verdict, String reason) {
 

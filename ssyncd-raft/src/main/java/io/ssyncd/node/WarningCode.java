@@ -17,7 +17,7 @@ public enum WarningCode {
   MEMBERS_DIFFER,
   /** A member does not respond. */
   MEMBER_UNREACHABLE,
-  /** A member's applied index is far behind the Raft log. */
+  /** A member has applied far fewer log entries than the cluster has committed. */
   LAG,
   /** The members' replicated states have different checksums at the same log index. */
   DIGEST_DIFFERS,

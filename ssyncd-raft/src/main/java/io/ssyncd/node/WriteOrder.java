@@ -7,15 +7,17 @@ import java.util.Set;
 /**
  * The parameters of one write of replicated records to Pound or the kernel.
  *
- * @param table the state to write
- * @param scopes the farms, tables or maps to write; empty for all that the sink handles
+ * @param table the replicated state to write
+ * @param scopes the farms, tables or maps to write; empty for all that the destination handles
  * @param dryRun whether to only report what would change
- * @param force whether to write to a Pound that is being ingested, although new sessions may be
- *     lost
- * @param fence checked before each chunk to decide whether the write may continue
- * @param routine whether this is a repeated standby sync write, which may use cached knowledge of
- *     the destination and does not repeat log messages
- * @param promotion whether clients are waiting for the write, so that verification may be deferred
+ * @param force whether to write to a Pound even while its sessions are being replicated, although
+ *     new sessions may then be lost
+ * @param fence the condition that is checked before each chunk of records to decide whether the
+ *     write may continue
+ * @param routine whether this is a follower's periodic write (standby sync). Such a write may rely
+ *     on the cached contents of the destination, and does not repeat log messages.
+ * @param promotion whether this is a new leader's initial write. Clients are waiting for it, so
+ *     verification may be deferred.
  */
 public record WriteOrder(
     TableView table,
@@ -30,8 +32,10 @@ public record WriteOrder(
   }
 
   /**
-   * Creates the parameters of a write that an operator requested or, if {@code routine} is true, of
-   * a follower's periodic write (standby sync).
+   * Creates the parameters of a write that is not part of a new leader's promotion.
+   *
+   * @param routine true for a follower's periodic write (standby sync); false for a write that an
+   *     operator requested
    */
   public WriteOrder(
       TableView table,

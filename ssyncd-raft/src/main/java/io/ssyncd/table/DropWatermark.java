@@ -25,9 +25,9 @@ public record DropWatermark(Target target, long atMs) {
   private static final Scope NO_FARM = Scope.farm("(purge watermark)");
 
   /**
-   * A placeholder operation for a command whose only purpose is to replicate the time of a purge in
-   * its request ID. The operation clears a nonexistent farm, so it changes no record in any
-   * release.
+   * An operation that changes no record in any release, because it clears a farm that does not
+   * exist. It lets ssyncd replicate the time of an operator's purge: the time is encoded in the
+   * request ID of a log command, and every command needs an operation.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

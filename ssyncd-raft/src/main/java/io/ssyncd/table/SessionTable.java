@@ -103,7 +103,7 @@ public final class SessionTable implements TableView, StateMachine {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
   }
 
-  /** Applies a log entry, and uses the current time as the time at which the entry was proposed. */
+  /** Applies a log entry whose proposal time is not known. The current time is used instead. */
   @Override
   public Outcome apply(long index, byte[] bytes) {
     return apply(index, System.currentTimeMillis(), bytes);
@@ -229,8 +229,9 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the count and digest of each farm, table and map at the newest digest checkpoint. Empty
-   * if that checkpoint was loaded from a snapshot.
+   * Returns the record count and checksum of each farm, table and map, as of the last log entry
+   * that asked the members to compare their state. Returns empty if no such entry was applied since
+   * this member started or loaded a snapshot.
    */
   public Optional<MarkedScopes> marked() {
     return withReadLock(s -> Optional.ofNullable(s.lastCheckpointSummary));

@@ -33,9 +33,11 @@ final class SnapshotReader {
   }
 
   /**
-   * Reads the replicated state from a snapshot. The embedded state machines in {@code services}
-   * load their data before the rest of the snapshot is verified. That is safe, because a corrupt
-   * snapshot stops the member.
+   * Reads the replicated state from a snapshot.
+   *
+   * <p>The additional state machines in {@code services} load their parts of the snapshot before
+   * the final checksum is verified, so they may load corrupt data. That is harmless, because the
+   * member stops if the verification fails.
    */
   static TableState read(
       InputStream source, Interner interner, SortedMap<Integer, StateMachine> services)

@@ -143,8 +143,9 @@ final class TableState {
         return Outcome.GAP;
       }
       scopes = staged.mergeWithLiveRecords(scopes);
-      // Reject the changes that the leader batched before the backup was restored. Each batch
-      // carries an epoch number, and starting a new epoch makes the older batches stale.
+      // Start a new epoch, so that changes that the leader proposed before the backup was restored
+      // cannot overwrite the restored records. Each batch of changes carries an epoch number, and
+      // is rejected unless that epoch is the current one.
       epoch = index;
       sequence = 0;
       ingester = null;

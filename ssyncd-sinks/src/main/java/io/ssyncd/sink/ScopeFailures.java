@@ -4,8 +4,9 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects per-table or per-map failures, so that an operation can continue with the others and
- * report all failures at the end. Not thread-safe.
+ * Collects the failures of an operation that covers several xt_recent tables or nftables maps. The
+ * operation can then continue after one table or map has failed, and report all failures at the
+ * end. Not thread-safe.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

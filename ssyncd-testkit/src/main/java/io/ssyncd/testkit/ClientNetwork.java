@@ -56,8 +56,8 @@ public final class ClientNetwork implements AutoCloseable {
     }
     balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
     for (int i = 1; i <= count; i++) {
-      // Each destination has a route with a different source address, so the destination selects
-      // the sending client.
+      // Give each client its own destination address, routed with that client's source address. One
+      // sender process can then act as any client by choosing the destination.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
     }
     runIpBatch(balancer, balancerCommands);

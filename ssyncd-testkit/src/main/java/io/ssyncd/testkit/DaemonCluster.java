@@ -159,17 +159,19 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Shifts the wall clock of a member's running daemon and Pounds forward or backward. Requires
-   * {@link ClusterSpec#movableClocks}.
+   * Shifts the wall clock of a member's running daemon and Pounds forward or backward. The cluster
+   * must have been built with {@link ClusterSpec#enableMovableClocks}.
    */
   public void shiftClock(DaemonMember member, Duration by) {
     member.clock().shift(by);
   }
 
   /**
-   * Restarts the killed member's Pound if none of the farm's Pounds sends session events any more.
-   * Killing a daemon can stop its Pound's events until that Pound restarts. If all Pounds are
-   * affected, no member can replicate new sessions.
+   * Restarts the Pound of a member whose daemon was killed, but only if all of the farm's running
+   * Pounds have stopped sending session events.
+   *
+   * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
+   * If that has happened on every member, the test could not replicate any new session.
    */
   public void restartPoundIfNoneSendsEvents(DaemonMember victim) {
     victim
@@ -273,8 +275,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /**
-   * Polls until the supplier returns a value. Polling takes at most about half of the time, because
-   * a poll may start programs and the daemons need the CPU.
+   * Polls until the supplier returns a value. Each pause is about as long as the preceding poll or
+   * longer, so that expensive polls leave CPU time for the daemons under test.
    *
    * @param what describes the awaited condition in the {@link AssertionError}
    */

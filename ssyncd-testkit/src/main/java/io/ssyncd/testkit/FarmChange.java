@@ -49,9 +49,9 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
   private static final int FIRST_BACKEND_HOST = 11;
 
   /**
-   * The last address octet of the first backend of a global service, which is a Pound service
-   * outside any listener. Pound reports the sessions of a global service as if they belonged to the
-   * first ordinary service. Only a distinct backend address distinguishes them.
+   * The last octet of the IP address of a global service's first backend. A global service is a
+   * Pound service outside any listener. Its backends need their own addresses, because Pound
+   * reports its sessions as if they belonged to the first ordinary service.
    */
   private static final int GLOBAL_SERVICE_FIRST_HOST = 21;
 

@@ -20,8 +20,10 @@ public final class PoundTraffic {
   private PoundTraffic() {}
 
   /**
-   * Returns the session key that a service of the given type derives for a client.
+   * Returns the session key under which Pound stores a test client, in a service with the given
+   * session type.
    *
+   * @param name the client's identifier, such as its cookie value or user name
    * @param address the client's source address
    */
   public static String sessionKey(SimulatorSessionType type, String name, String address) {

@@ -5,8 +5,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The JSON fields that the daemon's responses to {@code ssyncdctl status} and {@code top} share.
- * The response to {@code ssyncdctl members} has only {@link #members}.
+ * The JSON fields that are common to the daemon's responses to {@code ssyncdctl status} and {@code
+ * top}. This class also wraps the response to {@code ssyncdctl members}, in which only {@link
+ * #members} is present.
  */
 public class ClusterView extends JsonView {
   private static final String WARNINGS = "warnings";

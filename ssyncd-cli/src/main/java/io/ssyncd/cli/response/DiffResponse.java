@@ -24,8 +24,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /**
-   * Describes how the two members' replicated states differ, apart from differences in individual
-   * records.
+   * Describes how the two members' replicated states differ in anything other than their records.
    */
   public List<String> nonRecordStateDifferences() {
     return stringListField("rest");

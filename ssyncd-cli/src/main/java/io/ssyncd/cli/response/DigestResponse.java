@@ -55,7 +55,10 @@ public final class DigestResponse extends JsonView {
       return stringField("name");
     }
 
-    /** Returns the outcome, such as {@code equal} or {@code differs}. */
+    /**
+     * Returns the result of comparing the members' digests, such as {@code equal} or {@code
+     * differs}.
+     */
     public String comparisonResult() {
       return stringField("result");
     }

@@ -32,7 +32,10 @@ public final class FilesDiffResponse extends JsonView {
     return json().hasNonNull(WITHHELD);
   }
 
-  /** Returns a description of the local files that this host cannot replicate. */
+  /**
+   * Returns a text that describes the files in this host's copy of the file set that cannot be
+   * replicated.
+   */
   public String unreplicatedFilesText() {
     return stringField(WITHHELD);
   }

@@ -47,7 +47,7 @@ public final class FilesStatusResponse extends JsonView {
       return field(PENDING_VERSION).isObject();
     }
 
-    /** Returns the version that is being published. */
+    /** Returns the file set version whose publication is still in progress. */
     public FileSetVersionView pendingVersion() {
       return new FileSetVersionView(field(PENDING_VERSION));
     }
@@ -89,7 +89,10 @@ public final class FilesStatusResponse extends JsonView {
       return timestampField("readAt");
     }
 
-    /** Returns the problem that the member reports, or an empty string. */
+    /**
+     * Returns the member's description of its problem with this file set, or an empty string if
+     * there is no problem.
+     */
     public String problem() {
       return stringField("text");
     }

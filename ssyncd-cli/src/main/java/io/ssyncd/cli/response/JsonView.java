@@ -9,8 +9,9 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 
 /**
- * The base class of the typed views. A view neither copies nor changes its JSON. Each accessor
- * reads the JSON again, and returns a new collection.
+ * The base class of the read-only wrappers that give typed access to the daemon's JSON responses. A
+ * wrapper neither copies nor changes the JSON. Accessors cache nothing, so each call returns a new
+ * collection.
  */
 abstract class JsonView {
   private final JsonNode json;

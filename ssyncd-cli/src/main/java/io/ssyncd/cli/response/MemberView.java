@@ -97,7 +97,10 @@ public final class MemberView extends JsonView {
       return stringField("state");
     }
 
-    /** Returns false if the member runs a release that does not report readiness. */
+    /**
+     * Returns whether the member itself reported its failover readiness. Returns false if the
+     * member runs an older release that cannot report it.
+     */
     public boolean isReportedByMember() {
       return field("reported").asBoolean(true);
     }
@@ -128,8 +131,9 @@ public final class MemberView extends JsonView {
     }
 
     /**
-     * Returns how this component would affect a failover, such as {@code delay} or {@code outage}.
-     * The default is {@code none}.
+     * Returns how a problem with this component, such as a farm or file set, would affect a
+     * failover to the member. Examples are {@code delay} and {@code outage}. Returns {@code none}
+     * if the response does not say.
      */
     public String impact() {
       return stringField("impact", "none");

@@ -95,7 +95,10 @@ public class RecordView extends ScopeView {
     return stringField(SERVICE_NAME);
   }
 
-  /** Returns whether this host's Pound has the service. The default is true. */
+  /**
+   * Returns whether the session's service is configured in this host's Pound. Returns true if the
+   * response does not say.
+   */
   public boolean isServiceConfiguredLocally() {
     return field("serviceHere").asBoolean(true);
   }
@@ -116,7 +119,10 @@ public class RecordView extends ScopeView {
     return field(BACKEND_PORT).asLong();
   }
 
-  /** Returns whether this host's Pound has the backend. The default is true. */
+  /**
+   * Returns whether the session's backend is configured in this host's Pound. Returns true if the
+   * response does not say.
+   */
   public boolean isBackendConfiguredLocally() {
     return field("backendHere").asBoolean(true);
   }

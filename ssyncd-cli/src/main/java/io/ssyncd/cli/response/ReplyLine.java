@@ -21,7 +21,10 @@ public final class ReplyLine extends JsonView {
     return stringField(ERROR);
   }
 
-  /** Returns the streamed item, or null if this line ends the reply. */
+  /**
+   * Returns the data item that this line of a streamed reply carries, or null if this line is the
+   * final result or error.
+   */
   public @Nullable ObjectNode item() {
     return field("item") instanceof ObjectNode item ? item : null;
   }

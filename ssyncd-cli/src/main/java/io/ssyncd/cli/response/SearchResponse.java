@@ -113,7 +113,7 @@ public final class SearchResponse extends JsonView {
       super(json);
     }
 
-    /** Returns how many older changes were omitted. */
+    /** Returns how many of the record's older changes were left out of the response. */
     public long omittedChangeCount() {
       return field("older").asLong();
     }
@@ -122,7 +122,7 @@ public final class SearchResponse extends JsonView {
       return mapArrayElements(field("changes"), RecordChangeView::new);
     }
 
-    /** Returns whether the record still exists. */
+    /** Returns whether the record is still in the replicated state. */
     public boolean stillExists() {
       return field("held").asBoolean();
     }

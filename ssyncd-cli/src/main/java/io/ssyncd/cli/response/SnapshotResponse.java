@@ -62,7 +62,11 @@ public final class SnapshotResponse extends JsonView {
       super(json);
     }
 
-    /** Decodes the bytes, and throws if they are not valid Base64. */
+    /**
+     * Returns this chunk's bytes, decoded from Base64.
+     *
+     * @throws IOException if the chunk is not valid Base64
+     */
     public byte[] data() throws IOException {
       return field("data").binaryValue();
     }

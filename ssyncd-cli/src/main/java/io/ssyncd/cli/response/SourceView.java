@@ -45,7 +45,10 @@ public final class SourceView extends ScopeView {
     return field("notAdopted").asLong();
   }
 
-  /** Returns an empty view, for a farm, table or map from which this member reads no changes. */
+  /**
+   * Returns a status whose fields are all missing. It stands for a farm, table or map from which
+   * this member reads no changes.
+   */
   public static SourceView emptyView() {
     return new SourceView(MissingNode.getInstance());
   }

@@ -63,9 +63,10 @@ public final class StatusResponse extends ClusterView {
 
   /**
    * Returns the status of writing replicated records to the local Pound or kernel, for one farm or
-   * group of tables. Returns an empty view if there is no such status.
+   * group of tables. If the response has no such status, all fields of the result are missing.
    *
-   * @param index the position of the farm or group of tables in {@link #sources}
+   * @param index the position of the farm or group of tables in the list that {@link #sources}
+   *     returns
    */
   public LocalWriteStatus sinkStatusAtSourceIndex(int index) {
     return new LocalWriteStatus(field(SINKS).path(index));
@@ -151,7 +152,10 @@ public final class StatusResponse extends ClusterView {
       return mapArrayElements(field("lastReport"), ScopeReportView::new);
     }
 
-    /** Returns an empty view, for a farm, table or map that has no write status on this member. */
+    /**
+     * Returns a status whose fields are all missing. It stands for a farm, table or map that has no
+     * write status on this member.
+     */
     public static LocalWriteStatus emptyView() {
       return new LocalWriteStatus(MissingNode.getInstance());
     }
@@ -200,7 +204,7 @@ public final class StatusResponse extends ClusterView {
       return field("number").isNull();
     }
 
-    /** Returns the members whose files differ. */
+    /** Returns the members whose copy of this file set differs. */
     public List<String> differingMembers() {
       return stringListField("apart");
     }

@@ -87,12 +87,15 @@ public final class WriteResponse extends JsonView {
       return optionalLongField("refused");
     }
 
-    /** Returns how many records failed verification. */
+    /** Returns how many records did not have the expected value when the write was verified. */
     public OptionalLong failedVerificationCount() {
       return optionalLongField("mismatched");
     }
 
-    /** Returns how many records exist only on this host. */
+    /**
+     * Returns how many records exist in this host's Pound or kernel but not in the replicated
+     * state.
+     */
     public OptionalLong localOnlyRecordCount() {
       return optionalLongField("extra");
     }

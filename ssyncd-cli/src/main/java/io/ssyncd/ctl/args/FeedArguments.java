@@ -41,7 +41,10 @@ public final class FeedArguments {
     return kind.equals(RecordKindArgument.HTTP);
   }
 
-  /** Describes the selection for messages, such as {@code farm shop}. */
+  /**
+   * Describes the selected farm, tables or maps for use in messages, such as {@code farm shop} or
+   * {@code all tables}.
+   */
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.of(kind);

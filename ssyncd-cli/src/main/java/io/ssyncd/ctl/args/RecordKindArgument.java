@@ -10,8 +10,9 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * Converts and completes a record kind on the command line. Completion offers only the built-in
- * kinds. The daemon, not this class, checks whether a kind is configured.
+ * Parses a record kind, such as http, on the command line, and supplies the values for shell
+ * completion. Completion offers only the built-in kinds. The daemon, not this class, checks whether
+ * a kind is configured.
  */
 public class RecordKindArgument implements ITypeConverter<String>, Iterable<String> {
   /**
@@ -56,7 +57,10 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
     return completions.iterator();
   }
 
-  /** Returns the command-line names of all record kinds, including the custom kind. */
+  /**
+   * Returns the command-line names of all record kinds, such as {@code http}. Unlike shell
+   * completion, the list is not limited to the built-in kinds.
+   */
   static List<String> allKindNames() {
     return Arrays.stream(Kind.values()).map(Kind::word).toList();
   }

@@ -1,11 +1,11 @@
 package io.ssyncd.ctl.args;
 
 /**
- * The words that messages use for one record kind.
+ * The wording that messages use for one record kind.
  *
- * @param scope the container of the records: "farm", "table" or "map"
- * @param records the plural name of the records
- * @param cleared the phrase that follows the count in the output of {@code ssyncdctl clear}
+ * @param scope the noun for what holds the records: "farm", "table" or "map"
+ * @param records the plural noun for the records, such as "HTTP sessions"
+ * @param cleared the phrase that {@code ssyncdctl clear} prints after the number of removed records
  */
 public record RecordKindLabels(String scope, String records, String cleared) {
   public static RecordKindLabels of(String kind) {

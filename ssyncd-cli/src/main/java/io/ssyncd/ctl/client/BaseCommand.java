@@ -7,8 +7,8 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * The base class of the subcommands of {@code ssyncdctl}. It passes the {@link CliContext} of the
- * root command to a subcommand at any depth. The root command must be a {@link
+ * The base class of all {@code ssyncdctl} subcommands. It obtains the {@link CliContext} from the
+ * root command, however deeply the subcommand is nested. The root command must implement {@link
  * CliContext.Provider}.
  */
 @Command

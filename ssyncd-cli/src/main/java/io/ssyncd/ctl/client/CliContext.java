@@ -49,7 +49,7 @@ public final class CliContext {
     TEXT,
     JSON;
 
-    /** Returns the spelling that users type and that shell completion offers. */
+    /** Returns the output format's name in lower case, as typed after {@code --output}. */
     @Override
     public String toString() {
       return name().toLowerCase(Locale.ROOT);
@@ -239,8 +239,9 @@ public final class CliContext {
               .put("error", failure.code())
               .put("text", failure.getMessage()));
     }
-    // Escape the error message before printing it, because it may quote untrusted text from other
-    // members, a legacy C++ master or pound.cfg.
+    // Escape control characters in the error message before printing it. The message may quote
+    // untrusted text from other members, from a master running the legacy C++ ssyncd, or from
+    // pound.cfg.
     String text = String.valueOf(failure.getMessage());
     err.println(
         "ssyncdctl: "

@@ -9,8 +9,10 @@ import java.time.Duration;
 
 /**
  * Waits for a newly started daemon to open its control socket, because scripts often query the
- * daemon immediately after starting it. A daemon process older than the maximum startup time causes
- * no wait, because it presumably listens on a different socket.
+ * daemon immediately after starting it.
+ *
+ * <p>Only a daemon process younger than the maximum startup time counts as starting. An older
+ * process has presumably finished starting and listens on a different socket.
  */
 public final class DaemonStartupWait {
   /** The longest time that a new daemon may need to open its control socket. */
@@ -85,7 +87,9 @@ public final class DaemonStartupWait {
       String line = Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
       return line.contains("\0" + MAIN + "\0") || line.contains("/ssyncd\0");
     } catch (IOException | NumberFormatException e) {
-      return false; // The process has exited, or its /proc entry is not readable by this user.
+      // Ignore the error, which means that the process has exited or that this user cannot read its
+      // /proc entry.
+      return false;
     }
   }
 }

@@ -28,7 +28,7 @@ final class IdleTimeout implements AutoCloseable {
     lastActivityNanos = System.nanoTime();
   }
 
-  /** Returns whether this timeout closed the channel. */
+  /** Returns whether the idle timeout elapsed and therefore closed the socket channel. */
   boolean hasExpired() {
     return expired;
   }
@@ -43,8 +43,8 @@ final class IdleTimeout implements AutoCloseable {
       expired = true;
       channel.close();
     } catch (InterruptedException e) {
-      // {@code close()} interrupts the timer thread to cancel the timeout. Exit without closing the
-      // socket channel.
+      // The interrupt comes from {@code close()}, which cancels the timeout. End the timer thread
+      // without closing the socket channel.
     } catch (IOException e) {
       throw new AssertionError("cannot close the control socket after a timeout", e);
     }

@@ -7,13 +7,13 @@ import io.ssyncd.ctl.client.CliContext;
 import java.util.Optional;
 
 /**
- * Wraps a printer, and reports on standard error when a listing has no items.
+ * Wraps a printer, and prints a notice on standard error when a listing has no items.
  *
- * <p>On a terminal, the notice always appears. Scripts get the notice only for a named nftables
- * map, where it reveals a possibly unknown map name.
+ * <p>On a terminal, the notice always appears.
  *
- * <p>Scripts get no notice for Pound farms and xt_recent tables, because scripts written for the
- * legacy C++ ssyncdctl also parse standard error.
+ * <p>In a script, the notice appears only if the command names an nftables map, because an empty
+ * listing may mean that the map name is wrong. It never appears for Pound farms and xt_recent
+ * tables, because scripts written for the legacy C++ ssyncdctl also parse standard error.
  */
 final class EmptyResultNotice implements ItemPrinter {
   private final CliContext context;
@@ -28,9 +28,9 @@ final class EmptyResultNotice implements ItemPrinter {
   }
 
   /**
-   * Returns a printer that also reports an empty listing on standard error. The report applies only
-   * if the output is a terminal or the command names an nftables map. In all other cases, returns
-   * {@code out} unchanged.
+   * Wraps {@code out} so that a notice is printed on standard error if the listing turns out to be
+   * empty. Returns {@code out} unwrapped unless the output is a terminal or the command names an
+   * nftables map.
    */
   static ItemPrinter wrapPrinterIfNoticeApplies(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {

@@ -182,9 +182,9 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     try {
       Runtime.getRuntime().removeShutdownHook(shutdownHook);
     } catch (IllegalStateException ending) {
-      // Ignore the failure to remove the shutdown hook, which means that the JVM is already
-      // shutting down. The hook then runs, and prints the import's progress unless the final report
-      // was already printed.
+      // The shutdown hook cannot be removed, because the JVM is already shutting down. This is
+      // harmless: the hook prints the import's progress only if the final report has not been
+      // printed yet.
     }
   }
 }

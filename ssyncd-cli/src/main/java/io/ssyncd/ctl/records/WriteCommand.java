@@ -77,8 +77,8 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.KindOrAllArgument.ALL)) {
-      // For "write all", name the record kinds http and recent explicitly, because every daemon
-      // version supports them. Also set the request field "all", which tells a newer daemon to
+      // For "write all", list the record kinds http and recent explicitly, because an older daemon
+      // does not know the request field "all". Also set that field, which makes a newer daemon
       // write its other record kinds too, such as nft.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);

@@ -91,8 +91,8 @@ final class WriteReportPrinter {
   }
 
   /**
-   * Returns whether the write report contains an error for the given record kind. An error without
-   * a record kind applies to all kinds. All errors from ssyncd 1.0.0 lack a record kind.
+   * Returns whether the write report contains an error that affects the given record kind. An error
+   * that names no record kind affects all kinds. ssyncd 1.0.0 never names the kind in an error.
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;

@@ -64,10 +64,11 @@ public final class SupportCommand extends BaseCommand {
   private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
-   * Matches sensitive text in log lines that ssyncd 1.0.0 wrote, so that the text can be removed
-   * from the support archive. The sensitive text consists of replicated records and the output of
-   * hook programs. Later versions need no pattern, because they mark such text with {@link
-   * Redaction#markPrivate}, but old lines remain in the log after an upgrade.
+   * Matches replicated records and hook program output in log lines written by ssyncd 1.0.0. This
+   * text is sensitive and is removed from the support archive.
+   *
+   * <p>Later versions tag sensitive text with {@link Redaction#markPrivate} instead. The pattern is
+   * still needed, because 1.0.0 lines remain in the log after an upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");

@@ -115,8 +115,8 @@ public final class FullScreenTerminal implements AutoCloseable {
     try {
       Runtime.getRuntime().removeShutdownHook(restore);
     } catch (IllegalStateException e) {
-      // Ignore the failure to remove the shutdown hook, which means that the JVM is already
-      // shutting down.
+      // The shutdown hook cannot be removed, because the JVM is already shutting down. This is
+      // harmless.
     }
   }
 

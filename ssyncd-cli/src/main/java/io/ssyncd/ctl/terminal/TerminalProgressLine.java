@@ -51,7 +51,7 @@ public final class TerminalProgressLine implements AutoCloseable {
         }
       }
     } catch (InterruptedException e) {
-      // Closing the progress line interrupts this thread, which ends the redrawing.
+      // The interrupt means that the progress line was closed, so stop redrawing it.
     }
   }
 

@@ -48,12 +48,11 @@ public final class FarmAndTableStatusText {
   }
 
   /**
-   * One row of the status output, for one Pound farm, xt_recent table or nftables map.
+   * One row of the status output, for one Pound farm, xt_recent table or nftables map. If this
+   * member lacks one of the two statuses, all fields of that status are missing.
    *
-   * @param source the status of reading local changes; an empty view if this member has no such
-   *     status
-   * @param sink the status of writing records locally; an empty view if this member has no such
-   *     status
+   * @param source the status of reading changes from the local Pound or kernel
+   * @param sink the status of writing replicated records to the local Pound or kernel
    */
   private record FarmOrTableRow(
       String name, long records, SourceView source, LocalWriteStatus sink) {
@@ -171,8 +170,8 @@ public final class FarmAndTableStatusText {
       String kind = source.kind();
       String name = ReplicationRates.kindAndScopeLabel(source);
       Long records = unlistedCounts.remove(name);
-      // One status entry may stand for all xt_recent tables or all nftables maps. The row for such
-      // an entry shows their total record count.
+      // A status entry may cover all xt_recent tables or all nftables maps together. In that case,
+      // the row shows the total record count of those tables or maps.
       boolean all = coversAllTablesOrMaps(source);
       rows.add(
           new FarmOrTableRow(

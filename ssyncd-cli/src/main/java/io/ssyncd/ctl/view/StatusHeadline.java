@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Builds the health summary at the top of the {@code ssyncdctl status} output. The summary's first
- * word always matches the exit code.
+ * Builds the health summary at the top of the {@code ssyncdctl status} output. The summary starts
+ * with a word for the cluster's health, which always agrees with the command's exit code.
  */
 final class StatusHeadline {
   /**

@@ -129,8 +129,8 @@ public final class TopScreenFormatter {
    * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
    * map.
    *
-   * @param source the status of reading local changes; an empty view if this member has no such
-   *     status
+   * @param source the status of reading changes from the local Pound or kernel; all its fields are
+   *     missing if this member has no such status
    */
   private record FarmOrTableRow(ScopeView scope, long records, SourceView source) {}
 

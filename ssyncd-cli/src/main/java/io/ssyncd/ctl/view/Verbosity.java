@@ -3,6 +3,6 @@ package io.ssyncd.ctl.view;
 /** How much detail the text of {@code status} contains. */
 public enum Verbosity {
   NORMAL,
-  /** Adds Raft positions, internal states and write counts. */
+  /** Also shows Raft log indexes, internal states and write counts in the status output. */
   VERBOSE
 }

@@ -45,9 +45,8 @@ final class AddressCheck {
   }
 
   /**
-   * Returns whether the DNS result for a member's address suggests that the cluster runs on more
-   * than one host. Returns false for a loopback address, the wildcard address or a lookup that
-   * timed out.
+   * Returns whether a member's resolved address indicates that the cluster spans several hosts.
+   * Returns false for a loopback address, the wildcard address or a DNS lookup that timed out.
    */
   private static boolean suggestsMultiHostCluster(HostLookup.Result result) {
     return result

@@ -69,8 +69,8 @@ public final class SetupCheck {
   }
 
   /**
-   * Returns the configured farms, tables and maps. The list is empty on a witness, which only votes
-   * even if it shares the balancers' configuration file.
+   * Returns the configured farms, tables and maps. Returns an empty list on a witness (a member
+   * that only votes), even if the witness uses the same configuration file as the load balancers.
    */
   private List<Feed> configuredFarmsAndTables() {
     return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());

@@ -1,7 +1,9 @@
 /**
- * Checks whether a syntactically valid configuration can work on this host. The checks run for
- * {@code ssyncd --check} and once at startup. Their results would become stale, so they are only
- * printed or logged, and never appear in {@code ssyncdctl status}. Start with {@link SetupCheck}.
+ * Checks whether a syntactically valid configuration can work on this host. Start with {@link
+ * SetupCheck}.
+ *
+ * <p>The checks run only for {@code ssyncd --check} and once at startup. The results are printed or
+ * logged. They never appear in {@code ssyncdctl status}, because they would become stale.
  */
 @NullMarked
 package io.ssyncd.daemon.check;

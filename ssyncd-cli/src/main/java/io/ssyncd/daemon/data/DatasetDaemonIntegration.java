@@ -23,9 +23,9 @@ final class DatasetDaemonIntegration implements OptionalService {
   private final boolean hasDatasets;
 
   /**
-   * Creates an instance that takes ownership of the datasets and closes them when it is closed.
+   * Connects the dataset service to the daemon. Closing this object also closes the service.
    *
-   * @param sets the datasets, which must not be queried before the member has started
+   * @param sets the dataset service, which must not be queried before the member has started
    * @param hasDatasets whether at least one dataset is configured
    */
   DatasetDaemonIntegration(Datasets sets, boolean hasDatasets) {

@@ -9,7 +9,10 @@ import java.util.Map;
 
 /** Responds to dataset commands with an error when no datasets are configured. */
 public final class NoDatasetsHandler implements ControlHandler {
-  /** Returns a map that assigns this error handler to every dataset command. */
+  /**
+   * Returns the handlers for a daemon without datasets, keyed by command name. Every dataset
+   * command responds with an error.
+   */
   public static Map<String, ControlHandler> handlersByName() {
     ControlHandler none = new NoDatasetsHandler();
     return Map.of(

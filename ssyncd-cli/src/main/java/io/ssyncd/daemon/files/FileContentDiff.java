@@ -42,9 +42,9 @@ final class FileContentDiff {
   /**
    * Prepares a comparison between a baseline file list and this host's current files.
    *
-   * @param requiredReadBits a mask of the mode bits "group read" and "others read". The client may
-   *     see a file's contents only if the file has at least one bit of the mask. A mask of 0 turns
-   *     this restriction off.
+   * @param requiredReadBits restricts which files' contents the client may see. The value combines
+   *     the mode bits "group read" and "others read", and a file must have at least one of the
+   *     given bits. The value 0 means no restriction.
    */
   FileContentDiff(
       FileSets sets, FileSet set, Manifest before, Manifest live, int requiredReadBits) {
@@ -104,9 +104,9 @@ final class FileContentDiff {
   }
 
   /**
-   * Reads a file's contents from the file set's directory, because edits that are not yet published
-   * exist only in that directory. Reads the copy in the content store instead if the file has
-   * become a symbolic link or no longer matches the entry's hash.
+   * Reads a file's contents from the file set's directory, because unpublished edits exist only
+   * there. If the file has become a symbolic link or no longer matches the hash in {@code entry},
+   * reads ssyncd's stored copy of the contents instead.
    */
   private byte[] readLocalFileContents(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());

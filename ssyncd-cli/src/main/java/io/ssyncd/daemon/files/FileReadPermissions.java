@@ -21,9 +21,9 @@ final class FileReadPermissions {
   static final int OTHERS = 04;
 
   /**
-   * Records who can reach the files in each directory, as a mask of file mode bits. The "group
-   * read" bit is set if the group can enter the directory and all its ancestors. The "others read"
-   * bit means the same for all other users.
+   * Maps each directory to a bit mask that says who can enter the directory and all its ancestors.
+   * The "group read" mode bit stands for the group, and the "others read" bit for all other users.
+   * Read bits are used so that the mask can be ANDed with a file's mode.
    */
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
@@ -36,9 +36,9 @@ final class FileReadPermissions {
     readBitsByDirectory.put("", readBitsAllowedByAncestors(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
-        // Reading a file requires execute (x) permission on its directory. Shift the directory's x
-        // bits to the positions of the read (r) bits, so that they can mask a file's read
-        // permissions.
+        // A file is readable only by users who have execute (x) permission on its directory. Shift
+        // the directory's x bits left into the positions of the read (r) bits, so that the result
+        // can be ANDed with a file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
         readBitsByDirectory.put(entry.path(), readBitsAllowedByParentDirectory(entry) & searchBits);
       }
@@ -46,16 +46,18 @@ final class FileReadPermissions {
   }
 
   /**
-   * Returns which of the read bits {@link #GROUP} and {@link #OTHERS} are effective for the file.
+   * Returns who besides the owner can read the file, as a mask of {@link #GROUP} and {@link
+   * #OTHERS}. The result takes the permissions of the file's parent directories into account.
    */
   int effectiveReadBits(TreeEntry file) {
     return file.mode() & readBitsAllowedByParentDirectory(file);
   }
 
   /**
-   * Returns who can enter the entry's parent directory, as a mask of the mode bits "group read" and
-   * "others read". Returns 0 if the parent's mask has not been computed. That is unusual, because a
-   * file list names each directory before its contents.
+   * Returns who can enter the entry's parent directory: the "group read" mode bit stands for the
+   * group, and the "others read" bit for all other users. Returns 0 if the parent directory has not
+   * been processed yet. That is unusual, because a file list names each directory before its
+   * contents.
    */
   private int readBitsAllowedByParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');

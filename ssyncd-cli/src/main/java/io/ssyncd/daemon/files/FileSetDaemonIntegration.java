@@ -21,9 +21,9 @@ public final class FileSetDaemonIntegration implements OptionalService {
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 
   /**
-   * Creates an instance that takes ownership of the file sets and closes them when it is closed.
+   * Connects the file set service to the daemon. Closing this object also closes the service.
    *
-   * @param sets the file sets, which must not be queried before the member has started
+   * @param sets the file set service, which must not be queried before the member has started
    */
   FileSetDaemonIntegration(FileSets sets) {
     this.sets = sets;

@@ -71,9 +71,9 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
         .filter(
             version -> {
               Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // A version changed the path if the file differs from that in the preceding version.
-              // The predecessor of the oldest retained version is no longer stored, so the file is
-              // treated as absent from that predecessor.
+              // Compare the file with its state in the preceding version. For the oldest retained
+              // version, the preceding version is no longer stored. In that case, assume that the
+              // file did not exist before.
               Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
               return TreeDiff.entriesDiffer(before.orElse(null), now.orElse(null));
             })

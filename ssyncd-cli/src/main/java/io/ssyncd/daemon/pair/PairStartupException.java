@@ -15,8 +15,8 @@ public final class PairStartupException extends Exception {
   }
 
   /**
-   * If the cause is a disk error, the exit code becomes {@link ExitCode#TRY_AGAIN}, because a later
-   * start can succeed.
+   * Creates an exception with the given exit code. If the cause is a disk error, {@link
+   * ExitCode#TRY_AGAIN} is used instead, because a later start can succeed.
    */
   PairStartupException(int exitCode, String message, Throwable cause) {
     super(message, cause);

@@ -384,8 +384,9 @@ final class ConfigSection implements KindSettings {
     try {
       return unresolved == null ? null : unresolved.get(key);
     } catch (ConfigException.NotResolved e) {
-      // HOCON throws NotResolved if the whole section is a reference such as ${other}. Return null,
-      // so that error messages use the line numbers of the referenced section.
+      // The HOCON library throws NotResolved if this whole section is a substitution such as
+      // ${other}. Return null, so that the caller takes the line number for its error message from
+      // the section that the substitution refers to.
       return null;
     }
   }

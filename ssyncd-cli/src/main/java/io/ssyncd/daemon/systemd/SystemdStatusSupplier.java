@@ -24,7 +24,9 @@ public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Rep
   private final Supplier<Duration> uptime;
 
   /**
-   * @param stalled supplies how long one of the member's threads has made no progress
+   * Creates a supplier of status reports for systemd.
+   *
+   * @param stalled supplies the time for which a thread of this member has been stuck
    * @param uptime supplies the time since the member started
    */
   SystemdStatusSupplier(

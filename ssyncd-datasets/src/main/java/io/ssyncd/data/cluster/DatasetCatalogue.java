@@ -113,8 +113,9 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a copy in which the given generation is the newest. It is either a new snapshot, or the
-   * previous newest one with a later confirmation time.
+   * Returns a copy of this catalogue that lists the given snapshot as the newest. If the data has
+   * not changed, the caller passes the existing newest snapshot, with an updated time of the last
+   * check for changes.
    */
   DatasetCatalogue withNewest(Generation newest) {
     List<Generation> next = new ArrayList<>(generations.stream().filter(newest::isAfter).toList());

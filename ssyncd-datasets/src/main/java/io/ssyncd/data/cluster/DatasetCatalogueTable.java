@@ -34,7 +34,10 @@ final class DatasetCatalogueTable {
 
   private volatile SortedMap<String, DatasetCatalogue> catalogues = new TreeMap<>();
 
-  /** Returns a dataset's catalogue, or null if its replication has not been started. */
+  /**
+   * Returns a dataset's replicated metadata (its snapshots, replicas and writable member), or null
+   * if its replication has not been started.
+   */
   @Nullable DatasetCatalogue get(String set) {
     return catalogues.get(set);
   }

@@ -53,8 +53,8 @@ final class DatasetClusterAccess {
   }
 
   /**
-   * Returns a dataset's catalogue as of the last applied log entry, or null if its replication has
-   * not been started.
+   * Returns a dataset's replicated metadata as of the last applied Raft log entry, or null if its
+   * replication has not been started.
    */
   @Nullable DatasetCatalogue catalogue(String set) {
     return table.get(set);

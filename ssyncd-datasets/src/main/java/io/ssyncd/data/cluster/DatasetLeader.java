@@ -23,7 +23,10 @@ final class DatasetLeader {
   private static final Logger log = LoggerFactory.getLogger(DatasetLeader.class);
   private static final Duration HOOKS_TIMEOUT = Duration.ofSeconds(30);
 
-  /** How long an operator's command waits for a newly elected leader to begin its promotion. */
+  /**
+   * How long an operator's command waits for this member to start its leader tasks after it has won
+   * the election.
+   */
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;
@@ -35,8 +38,8 @@ final class DatasetLeader {
   private volatile @Nullable LeadershipTerm latestTerm;
 
   /**
-   * The state of making the dataset writable on this member after its election; null before the
-   * first attempt. Retries reuse this object unless the dataset's state in the Raft log has
+   * The failover that makes the dataset writable on this member after its election; null before the
+   * first attempt. Retries reuse this object unless the dataset's metadata in the Raft log has
    * changed.
    */
   private @Nullable DatasetTakeover takeover;
@@ -167,8 +170,9 @@ final class DatasetLeader {
       applications.onDatasetLive(name);
       term.ready().complete(null);
     } else {
-      // The dataset is already writable, so goLive only remounts child datasets that were
-      // unmounted. Files written to an unmounted child's mount point would not be replicated.
+      // The dataset is already writable on this member. Repeat the activation anyway, in order to
+      // remount any child dataset that has been unmounted. Otherwise, files written below that
+      // child's mount point would not be replicated.
       local.disk.goLive(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {

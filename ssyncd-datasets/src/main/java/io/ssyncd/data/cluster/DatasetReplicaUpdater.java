@@ -48,9 +48,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed to prepare the local disk. Preparing means
-   * clearing the location that applications use, and rolling back the replica. A failover needs the
-   * same steps, so it would also fail on this member.
+   * Returns whether the last replication cycle failed to clear the location that applications use,
+   * or failed to roll back the replica. A failover to this member needs the same two steps, so it
+   * would fail too.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
@@ -67,7 +67,10 @@ final class DatasetReplicaUpdater {
     }
   }
 
-  /** Pulls one newer generation, if there is one, and reports the replica's state to the leader. */
+  /**
+   * Pulls one newer snapshot from the leader, if there is one, and tells the leader which snapshot
+   * the replica has.
+   */
   Generation updateReplica(DatasetCatalogue catalogue, SyncMode mode) throws IOException {
     boolean cleared = false;
     try {

@@ -32,10 +32,10 @@ final class DatasetStandby {
   }
 
   /**
-   * Pulls at most one snapshot generation from the leader.
+   * Pulls at most one snapshot from the leader.
    *
-   * @return the replica's newest generation, or null if the dataset is not writable on another
-   *     member that is the current leader
+   * @return the replica's newest snapshot; null if this member still has the writable dataset, or
+   *     if the current leader has not taken over the dataset yet
    */
   @Nullable Generation syncReplica(SyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);

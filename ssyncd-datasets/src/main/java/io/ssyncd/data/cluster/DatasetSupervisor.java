@@ -195,9 +195,9 @@ final class DatasetSupervisor {
     for (String set : workers.keySet().stream().filter(view::isLiveOnLeader).toList()) {
       boolean knownIncomplete = view.hasUnreplicatedParts(set, cluster.requireCatalogue(set));
       try {
-        // Cancel the leadership transfer if this snapshot reveals a new nested mount or subvolume.
-        // Such data is not replicated, and the successor's readiness was checked before this was
-        // known.
+        // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
+        // the dataset. Its data is not replicated, so the next leader would lack that data. The
+        // earlier readiness check of the next leader could not have known this.
         if (takeSnapshotOnLeader(set).incomplete() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "

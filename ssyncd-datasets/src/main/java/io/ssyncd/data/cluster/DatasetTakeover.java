@@ -107,9 +107,9 @@ final class DatasetTakeover {
   }
 
   /**
-   * Returns the newest complete snapshot generation on this disk, or null. A snapshot that an
-   * earlier attempt pulled counts even if the Raft log does not list it, because the sending member
-   * may be gone.
+   * Returns the newest complete snapshot on this disk, or null if there is none. A snapshot that an
+   * earlier attempt of this failover pulled is included even if the Raft log does not list it,
+   * because the member that sent it may no longer be reachable.
    */
   private @Nullable Generation findNewestLocalGeneration() throws IOException {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
@@ -137,8 +137,9 @@ final class DatasetTakeover {
         } else if (offered != null
             && newestLocal != null
             && newestLocal.snapshot().equals(offered.generation().snapshot())) {
-          // This member already has the offered snapshot. Adopt the sender's record of it, which
-          // says when the snapshot was last confirmed to be up to date.
+          // This member already has the offered snapshot, so no transfer is needed. Take over only
+          // the sender's metadata, which says when the snapshot was last known to equal the
+          // writable dataset.
           newestLocal = offered.generation();
         }
         return;
@@ -157,9 +158,9 @@ final class DatasetTakeover {
         if (System.nanoTime() - retryDeadlineNanos > 0
             || BlockingWaits.pollUntil(() -> !cluster.isReachable(member), RETRY_DELAY)) {
           if (hasNewer && cluster.isReachable(member) && !yieldedOnce) {
-            // A reachable member has newer data, but pulling that data keeps failing. Throw the
-            // first time, so that another member can become leader. On the next attempt, use the
-            // older local replica, because old data is better than none.
+            // A reachable member has newer data, but pulling that data keeps failing. Abort this
+            // failover once, so that another member can become leader. If this member has to try
+            // again, it uses its own older replica, because old data is better than none.
             yieldedOnce = true;
             throw e;
           }

@@ -130,8 +130,8 @@ final class DatasetWorker {
   }
 
   /**
-   * Returns whether this member was the last leader to serve the dataset, and is still waiting for
-   * a new leader to request it.
+   * Returns whether the Raft log names this member as the holder of the writable dataset, and no
+   * newer leader has asked this member to hand the dataset over yet.
    */
   boolean isAwaitingHandoverRequest() {
     DatasetCatalogue catalogue = cluster.catalogue(name);
@@ -300,9 +300,9 @@ final class DatasetWorker {
         local.disk.checkHostRequirements();
       }
       local.disk.recoverInterruptedOperations(catalogue.epoch());
-      // On the current leader, hasData is true even if an operator has replaced the writable
-      // dataset with a different one. This keeps the member leader until the operator runs
-      // "ssyncdctl data start --force".
+      // Determine whether this member has usable data for the dataset. On the current leader, any
+      // dataset at the writable location counts, even one that an operator has swapped in. The
+      // member thus stays leader until the operator runs "ssyncdctl data start --force".
       String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))

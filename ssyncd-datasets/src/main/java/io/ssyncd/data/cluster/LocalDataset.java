@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reconciles a dataset on the local disk with its catalogue in the Raft log. Runs on the dataset's
- * thread.
+ * Brings a dataset on the local disk in line with the dataset's metadata in the Raft log. Runs on
+ * the dataset's worker thread.
  */
 final class LocalDataset {
   private static final Logger log = LoggerFactory.getLogger(LocalDataset.class);
@@ -72,7 +72,7 @@ final class LocalDataset {
     Generation last = findUncommittedGeneration(catalogue, held).orElse(catalogue.newest());
     Generation same =
         new Generation(last.snapshot(), last.takenMs(), nowMs, last.totalWrittenBytes());
-    // Check that the previous snapshot still matches its recorded state. It no longer matches if a
+    // Check whether the previous snapshot is still complete on this disk. It is incomplete if a
     // child dataset has been renamed or destroyed since the snapshot was taken.
     boolean complete = held.contains(last.snapshot());
     if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
@@ -136,8 +136,9 @@ final class LocalDataset {
     }
     disk.takeOffline(catalogue.epoch());
     if (disk.liveId()
-        // takeOffline moves an unrelated dataset away. A dataset that still exists is therefore the
-        // replicated one, and needs a final snapshot.
+        // Check whether the dataset still exists. If it was not the replicated dataset, taking it
+        // offline has moved it away. If it still exists, it is the replicated dataset and needs a
+        // final snapshot.
         != null) {
       List<DatasetSnapshot> held = disk.snapshots();
       GenerationName last = nextGenerationName(0, catalogue.newest().name().number(), held);
@@ -198,8 +199,8 @@ final class LocalDataset {
   }
 
   /**
-   * Pulls a generation, and verifies that it is complete on disk instead of trusting the exit codes
-   * of the send and receive commands.
+   * Pulls a snapshot from another member. Afterwards verifies that the snapshot is complete on
+   * disk, instead of trusting the exit codes of the send and receive commands.
    */
   Generation pull(OfferedGeneration offered, DatasetCatalogue catalogue) throws IOException {
     Generation generation = offered.generation();
@@ -213,8 +214,8 @@ final class LocalDataset {
   }
 
   /**
-   * Deletes the snapshots that are older than the given complete generation and are no longer
-   * listed in the catalogue.
+   * Deletes the local snapshots that are older than {@code newestComplete} and that the Raft log no
+   * longer lists for this dataset.
    */
   void prune(DatasetCatalogue catalogue, Generation newestComplete) throws IOException {
     Set<GenerationName> obsolete =

@@ -39,7 +39,10 @@ final class LocalDatasetState {
    */
   volatile long liveEpoch;
 
-  /** The epoch of the most recent leader to which this member has handed over the dataset. */
+  /**
+   * Identifies the most recent leader to which this member has handed over the dataset. The value
+   * is that leader's epoch: the Raft log index at which its leadership began.
+   */
   volatile long releasedToEpoch;
 
   /** Returns the summary that this member publishes to the other members. */

@@ -10,14 +10,16 @@ import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether this member's replica of a dataset is no older than {@code data.every} plus one
- * transfer. It never compares this host's wall clock with the leader's timestamps, so a clock
- * offset has no effect. Not thread-safe.
+ * Decides whether this member's replica of a dataset is recent enough for a failover. The replica
+ * may lag by the snapshot interval ({@code data.every}) plus the duration of one transfer.
+ *
+ * <p>Clock differences between hosts have no effect, because this host's wall clock is never
+ * compared with the leader's timestamps. Not thread-safe.
  */
 final class ReplicaAgeCheck {
   /**
-   * Extra time allowed for taking a snapshot, and for the pauses before, during and after a
-   * transfer.
+   * The tolerance that is added to a replica's allowed lag. It covers the time to take a snapshot,
+   * and the pauses before, during and after a transfer.
    */
   static final Duration GRACE = Duration.ofSeconds(15);
 
@@ -31,8 +33,8 @@ final class ReplicaAgeCheck {
   private String leader = "";
 
   /**
-   * The newest snapshot that the leader has committed to the Raft log. The leader repeats this
-   * commit in every snapshot interval, even if no data has changed.
+   * The dataset's newest snapshot according to the Raft log. The leader commits this record again
+   * in every snapshot interval, even if no data has changed.
    */
   private @Nullable Generation confirmed;
 
@@ -100,8 +102,9 @@ final class ReplicaAgeCheck {
       outdated = held.name();
       behindNanos = nowNanos;
       progressNanos = nowNanos;
-      // Compare snapshot timestamps only if the replica is at least two snapshots behind. Two
-      // consecutive snapshots may have been taken by different leaders, whose clocks can differ.
+      // Judge the lag by the snapshots' timestamps only if the replica is at least two snapshots
+      // behind. If it is only one behind, a large time difference may just mean that different
+      // leaders, with different clocks, took the two snapshots.
       tooOld =
           newest.name().number() - held.name().number() > 1
               && newest.confirmedMs() - held.confirmedMs()
@@ -122,9 +125,9 @@ final class ReplicaAgeCheck {
   }
 
   /**
-   * Returns the expected time between snapshots: the larger of the locally configured interval and
-   * the interval observed from the leader. The observed interval is the second longest recent gap,
-   * because the longest gap may have been an outage.
+   * Returns the expected time between snapshots. This is the locally configured interval, or the
+   * leader's observed interval if that is longer. The observed interval is the second longest of
+   * the recent gaps between the leader's commits, because the longest gap may have been an outage.
    */
   private Duration effectiveInterval() {
     long usualNanos =

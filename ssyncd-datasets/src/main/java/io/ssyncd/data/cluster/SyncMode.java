@@ -9,8 +9,8 @@ enum SyncMode {
   ROUTINE,
 
   /**
-   * The mode for an operator's request or a leadership transfer. It ignores the free space limit
-   * {@code data.min-free} and misses no writes.
+   * The mode for an operator's request or a leadership transfer. The snapshot includes all writes
+   * so far, and is taken or pulled even if free space is below {@code data.min-free}.
    */
   FORCED
 }

@@ -1,19 +1,20 @@
 /**
- * Coordinates dataset replication in the cluster. The Raft log holds a {@code DatasetCatalogue} for
- * each dataset, which records where the dataset is live. On each balancer, a {@code DatasetWorker}
- * makes the disk match that record. Members only pull data, so a deposed leader cannot overwrite a
- * replica. Start with {@link DatasetClusterService}.
+ * Coordinates dataset replication in the cluster. Start with {@link DatasetClusterService}.
  *
- * <p>The leader may take snapshots less often than a standby's {@code data.every} setting
- * specifies. After two such long intervals, the standby calculates the age limit for its readiness
- * from the leader's interval.
+ * <p>For each dataset, the Raft log holds a {@code DatasetCatalogue}, which records the member on
+ * which the dataset is writable. On each balancer, a {@code DatasetWorker} makes the disk match
+ * that record. Members only pull data, so a deposed leader cannot overwrite a replica.
  *
- * <p>A new leader requests the member that had the live dataset to stop using it, and then fetches
- * a snapshot. These requests use {@code data.port}, which a daemon that is shutting down keeps open
- * after it has stopped Raft.
+ * <p>A standby counts as ready only if its replica is recent enough. The age limit is based on the
+ * standby's own snapshot interval, {@code data.every}. If the leader has twice used a longer
+ * interval, the standby bases the limit on the leader's interval instead.
  *
- * <p>Before the leader offers a snapshot to a standby, it records the offer in the Raft log. The
- * log then still lists the snapshot when a slow transfer ends.
+ * <p>A new leader asks the previous leader to stop using the dataset, and then fetches a snapshot.
+ * These requests use {@code data.port}. A daemon that is shutting down keeps that port open after
+ * it has stopped Raft.
+ *
+ * <p>Before the leader offers a snapshot to a standby, it records the offer in the Raft log. This
+ * keeps the snapshot from being pruned during a slow transfer.
  */
 @NullMarked
 package io.ssyncd.data.cluster;

@@ -127,9 +127,10 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   /**
-   * Stops replicating the snapshots that inherited their btrfs "received UUID", and keeps them for
-   * the operator. ssyncd 1.0.0 created such snapshots. They share one UUID, so they can be neither
-   * sent nor told apart, and their data may exist on no other member.
+   * Excludes from replication the snapshots that inherited their btrfs "received UUID" from their
+   * source subvolume, as those of ssyncd 1.0.0 did. Such snapshots all have the same UUID, so they
+   * can be neither sent nor told apart. They are kept for the operator, because their data may
+   * exist on no other member.
    */
   private void preserveSnapshotsWithInheritedUuid(long epoch) throws IOException {
     List<GenerationName> inherited =
@@ -217,8 +218,9 @@ final class BtrfsDriver implements DatasetDriver {
     snapshotInfoCache.remove(name);
     lastTaken = null;
     if (readSubvolumeInfo(writableSubvolumePath()).hasReceivedUuid()) {
-      // A read-only snapshot would inherit the received UUID, so take a writable snapshot and then
-      // make it read-only.
+      // This subvolume has a "received UUID" from btrfs receive. A snapshot that is created
+      // read-only would inherit that UUID, which must identify only one snapshot. Therefore create
+      // a writable snapshot, and then make it read-only.
       createSnapshotAtomically(
           name,
           () -> {
@@ -338,8 +340,8 @@ final class BtrfsDriver implements DatasetDriver {
           || DatasetException.reasonOf(e) != DatasetException.FailureReason.BASE_DIFFERS) {
         throw e;
       }
-      // On Debian 12, btrfs receive cannot find the source of a reflink when replicating back to a
-      // former leader.
+      // Fall back to a full transfer. On Debian 12, an incremental transfer back to a former leader
+      // can fail because btrfs receive cannot find the source file of a reflink.
       log.warn(
           "The incremental btrfs transfer failed. Pulling a full copy instead: {}", e.getMessage());
       receive(name, from, "");

@@ -53,7 +53,10 @@ final class BtrfsPreservedCopies {
         .toList();
   }
 
-  /** Moves the subvolume, directory or file at a path into a preserved copy, if the path exists. */
+  /**
+   * Moves the subvolume, directory or file at a path aside, and keeps it until an operator drops
+   * it. Does nothing if the path does not exist.
+   */
   void preserve(Path path, long epoch) throws IOException {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
       return;
@@ -165,8 +168,9 @@ final class BtrfsPreservedCopies {
   }
 
   /**
-   * Returns the path next to the live subvolume for a preserved copy that cannot be moved into
-   * {@code copies}. The entry in {@code copies} is a symbolic link to that path.
+   * Returns a hidden path next to the writable subvolume. Data that must be kept for the operator
+   * goes there if it cannot be moved into the directory {@code copies}. That directory then holds a
+   * symbolic link to the returned path.
    */
   private Path fallbackLocation(Path entry) {
     return live.resolveSibling("." + entry.getFileName());

@@ -57,9 +57,9 @@ final class BtrfsSubvolumes {
     String receivedUuid = field.apply("Received UUID");
     boolean received = !receivedUuid.equals("-");
     long created = Long.parseLong(field.apply("Gen at creation"));
-    // Detect whether the "Received UUID" was inherited from the snapshot's source. In that case
-    // "Receive transid" was inherited too, and is lower than the transaction that created the
-    // snapshot. btrfs-progs prints this field only since 5.14.2.
+    // Read "Receive transid" to detect whether a snapshot inherited its "Received UUID" from its
+    // source subvolume. An inherited "Receive transid" is lower than the transaction that created
+    // the snapshot. The field is null with btrfs-progs before 5.14.2.
     String receivedIn = fields.get("Receive transid");
     return new Subvolume(
         Long.parseLong(field.apply("Subvolume ID")),

@@ -96,9 +96,12 @@ final class DatasetMountInfo {
   }
 
   /**
-   * Returns whether this process's mounts are invisible to the host, given the mountinfo files of
-   * both. That is the case if this process's root is a separate slave mount, which receives mount
-   * events but propagates none.
+   * Returns whether mounts made by this process are invisible to the host. That is the case if this
+   * process has its own root mount with "slave" propagation, which receives the host's mount events
+   * but sends none back.
+   *
+   * @param own the content of this process's mountinfo file
+   * @param host the content of the mountinfo file of PID 1
    */
   static boolean areMountsHiddenFromHost(String own, String host) {
     return own.lines()

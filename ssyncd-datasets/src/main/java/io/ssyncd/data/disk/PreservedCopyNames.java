@@ -11,7 +11,10 @@ record PreservedCopyNames(String set) {
     return name.matches(set + "\\.(lost|gone)-[0-9-]+");
   }
 
-  /** Returns an unused name for preserved data that may exist on no other member. */
+  /**
+   * Returns an unused name, such as {@code www.lost-7}, under which to keep data for the operator
+   * that may exist on no other member.
+   */
   String newUnreplicatedCopyName(long epoch, Collection<String> taken) {
     return firstUnusedName(set + ".lost-" + epoch, taken);
   }

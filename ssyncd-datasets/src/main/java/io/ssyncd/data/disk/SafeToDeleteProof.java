@@ -23,7 +23,10 @@ final class SafeToDeleteProof {
     this.reasonsToKeep = reasonsToKeep;
   }
 
-  /** Returns the proof for a preserved copy that an operator has requested to drop. */
+  /**
+   * Returns a proof that data which was set aside for the operator may be deleted, because the
+   * operator has asked to drop it.
+   */
   static SafeToDeleteProof forOperatorDrop(PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())
         .invalidatedBy(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");

@@ -57,9 +57,9 @@ final class SubvolumeQuarantine {
   }
 
   /**
-   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. An earlier
-   * quarantined subvolume is deleted later, by {@link #deleteOrPreserveQuarantined}, so that
-   * deletion does not slow down a leadership transfer.
+   * Starts the waiting period (quarantine) that precedes the deletion of a subvolume. This method
+   * deletes nothing, not even subvolumes whose quarantine is over, because deletion would slow down
+   * a leadership transfer. {@link #deleteOrPreserveQuarantined} deletes them later.
    *
    * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
    * @param exports the export table of the kernel's NFS server

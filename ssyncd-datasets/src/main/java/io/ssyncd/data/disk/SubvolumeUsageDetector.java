@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the processes, mounts and devices that could still write to a subvolume after it was moved.
- * It compares device numbers, because each subvolume has its own, which is the same in every mount
- * namespace.
+ * Finds the processes, mounts and devices that could still write to a btrfs subvolume after it was
+ * moved. Files are matched to the subvolume by device number, because each subvolume has its own
+ * device number, which is the same in every mount namespace.
  */
 final class SubvolumeUsageDetector {
   private static final Logger log = LoggerFactory.getLogger(SubvolumeUsageDetector.class);
@@ -107,9 +107,9 @@ final class SubvolumeUsageDetector {
     if (!searchedMountTables.add(mounts)) {
       return Optional.empty();
     }
-    // Look up the path of each loop device and overlay both in the inspected process's mount
-    // namespace and in the daemon's own, because a container's overlay refers to a directory on the
-    // host.
+    // Check whether a loop device or an overlay mount writes into the subvolume. Resolve each
+    // backing path twice: in the inspected process's mount namespace, and in the daemon's. The
+    // second lookup is needed because a container's overlay names a directory on the host.
     return Stream.concat(
             loopDevices.stream(), KernelFileUsageScanner.parseOverlayMounts(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))

@@ -39,9 +39,9 @@ final class ZfsCleanup {
   }
 
   /**
-   * Destroys the received datasets that were never moved from the staging area into the replica. If
-   * any of them has data that did not come from an interrupted transfer, all are kept as a
-   * preserved copy instead.
+   * Destroys the datasets that an interrupted transfer left in the staging area, where new datasets
+   * are received before they move into the replica. If any of them also holds other data, all are
+   * kept for the operator instead.
    */
   void discardStagedDatasets(long epoch) throws IOException {
     if (!pool.exists(pool.incoming)) {
@@ -142,9 +142,9 @@ final class ZfsCleanup {
   }
 
   /**
-   * Returns one explanation for each snapshot that must be kept. Only snapshots left by an
-   * interrupted transfer may be deleted. A transfer receives the top-level dataset last, so the
-   * transfer was complete if that dataset has the snapshot.
+   * Returns one explanation for each of the snapshots that must not be deleted. A snapshot may be
+   * deleted only if it was left by an interrupted transfer. A transfer counts as interrupted if the
+   * replica's top-level dataset, which is received last, lacks the snapshot.
    */
   private static List<String> findReasonsToKeepSnapshots(
       List<SnapshotOrBookmark> snapshots, List<ZfsDatasetInfo> replicaTree) {

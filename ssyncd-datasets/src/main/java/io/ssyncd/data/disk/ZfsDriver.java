@@ -135,8 +135,9 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public boolean mayHaveChanged(GenerationName since) throws IOException {
-    // Query the ZFS property "written@SNAPSHOT". The plain property "written" counts bytes since
-    // the latest snapshot, which another tool may have taken.
+    // Ask ZFS how many bytes were written since the given snapshot, with the property
+    // "written@SNAPSHOT". The plain property "written" is unsuitable, because it counts from the
+    // latest snapshot, which another tool may have taken.
     return !pool.isOpenZfs()
         || !pool
             .cachedQuery(
@@ -180,14 +181,14 @@ final class ZfsDriver implements DatasetDriver {
       throw new DatasetException(
           DatasetException.FailureReason.BUSY, pool.live + " is in use by " + overlay.get());
     }
-    // A failover renames the replica to the live name, so the replicated dataset has only one of
-    // the two names. If the replica still exists, the dataset with the live name is an unrelated
-    // one.
+    // Check whether the dataset that applications use is really the replicated one. A failover
+    // renames the replica to the name that applications use, so the replicated dataset never exists
+    // under both names. If the replica still exists, the other dataset is unrelated.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
       for (ZfsDatasetInfo part :
-          // Replay the intent log, so that the final snapshot contains every write that fsync
-          // acknowledged.
+          // Replay the ZFS intent log of each dataset, so that the last snapshot before the
+          // handover contains every write that fsync acknowledged.
           parts) {
         pool.intentLogs.replay(part);
       }

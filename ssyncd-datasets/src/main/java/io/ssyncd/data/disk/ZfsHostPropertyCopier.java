@@ -30,8 +30,9 @@ final class ZfsHostPropertyCopier {
   }
 
   /**
-   * Copies the properties that are set on a dataset and are not replicated. Reservations are moved,
-   * so that the pool does not reserve the space twice. The call can be repeated after a crash.
+   * Copies a dataset's host-specific ZFS properties (those that are not replicated) to the dataset
+   * that replaces it. Space reservations are moved instead of copied, so that the pool does not
+   * reserve the space twice. The call can be repeated after a crash.
    */
   void transferProperties(String from, String to) throws IOException {
     for (String name :

@@ -45,10 +45,12 @@ final class ZfsIntentLogs {
   }
 
   /**
-   * Replays the ZFS intent log of an unencrypted replica by mounting the replica. Encrypted
-   * replicas are skipped, because even a read-only mount after a receive modifies them (OpenZFS
-   * computes user accounting). Skipping is normally harmless: an encrypted replica has an intent
-   * log only if an operator mounted it or ssyncd 1.0.0 took it offline.
+   * Replays the ZFS intent log of a replica by mounting the replica, unless the replica is
+   * encrypted.
+   *
+   * <p>Even a read-only mount modifies an encrypted dataset after a receive, because OpenZFS then
+   * computes user accounting. An encrypted replica normally has nothing to replay anyway. It has an
+   * intent log only if an operator mounted it or ssyncd 1.0.0 took it offline.
    */
   void replayUnlessEncrypted(ZfsDatasetInfo part) throws IOException {
     if (!part.isEncrypted()) {

@@ -69,7 +69,10 @@ final class ZfsMountPointInspector {
     return strays.stream().distinct().toList();
   }
 
-  /** Returns the reasons why the dataset could not be mounted on this host. */
+  /**
+   * Returns the problems that would prevent mounting the dataset on this host, or an empty list if
+   * there are none.
+   */
   List<String> findMountObstacles() throws IOException {
     List<String> obstacles = new ArrayList<>();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
@@ -105,8 +108,8 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Moves local files at the mount points into preserved copies. Throws with {@link
-   * DatasetException.FailureReason#REFUSED} if some cannot be moved.
+   * Moves aside any local files that mounting the dataset would hide, and keeps them for the
+   * operator. Throws with {@link DatasetException.FailureReason#REFUSED} if some cannot be moved.
    */
   void preserveStrayFiles(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
@@ -202,8 +205,9 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Returns whether the configuration lists a path as unreplicated. Paths in a child dataset are
-   * matched by the child's ZFS name, wherever it is mounted.
+   * Returns whether the configuration lists a path as unreplicated. For this comparison, a path in
+   * a child dataset is written with the child's relative ZFS name in place of the child's mount
+   * point.
    */
   private boolean isKnownUnreplicated(MountPoint point, Path path) {
     return path.startsWith(point.path())

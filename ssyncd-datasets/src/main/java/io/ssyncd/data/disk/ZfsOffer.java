@@ -29,8 +29,8 @@ final class ZfsOffer implements SnapshotOffer {
 
   /**
    * Matches the flags {@code savedok} and {@code rawok} in a decoded ZFS resume token. ssyncd never
-   * sends such streams. With {@code savedok}, ZFS would select the dataset by name, which bypasses
-   * the check of the token's GUID.
+   * uses these flags, so it rejects a token that has one. With {@code savedok}, ZFS would choose
+   * the dataset to send by the name in the token, whereas ssyncd validates only the token's GUID.
    */
   private static final Pattern UNSUPPORTED_STREAM_FLAG =
       Pattern.compile("\\s*(savedok|rawok)\\b.*");

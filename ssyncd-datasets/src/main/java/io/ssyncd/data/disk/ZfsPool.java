@@ -33,15 +33,16 @@ import org.slf4j.LoggerFactory;
  */
 final class ZfsPool {
   /**
-   * The ZFS user property that records where a received dataset belongs in the replica. It is set
-   * on the received snapshot, and its value is a dot followed by the path. See {@link
-   * SnapshotOrBookmark#targetPath}.
+   * The ZFS user property that records the path to which a received dataset must be renamed within
+   * the replica. It is set on the received snapshot. Its value is a dot followed by the path, such
+   * as {@code ./a/deep}. See {@link SnapshotOrBookmark#targetPath}.
    */
   static final String TARGET_PATH_PROPERTY = "ssyncd:place";
 
   /**
-   * The ZFS user property on the staging dataset {@link #incoming} that names the snapshot
-   * generation whose transfer has completed.
+   * The ZFS user property that marks a transfer as complete. Its value is the name of the
+   * transferred snapshot. It is set on {@link #incoming}, the parent dataset below which new
+   * datasets are received.
    */
   static final String COMPLETE_PROPERTY = "ssyncd:complete";
 

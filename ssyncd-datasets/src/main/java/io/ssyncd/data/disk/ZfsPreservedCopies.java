@@ -42,8 +42,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the names of the preserved copies, which {@link #drop} accepts. Omits removed child
-   * datasets that snapshot retention will delete.
+   * Returns the names of the copies that are kept for the operator, in the form that {@link #drop}
+   * accepts. Child datasets that were deleted on the leader are omitted if ssyncd will prune them
+   * automatically.
    */
   List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
@@ -59,9 +60,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Keeps one snapshot of a dataset tree for the operator, by renaming it on every dataset to a
-   * name such as {@code @www.lost-7}. ssyncd neither replicates nor prunes snapshots with such
-   * names. The top-level dataset's snapshot is renamed last.
+   * Keeps a recursive snapshot for the operator, by renaming it to a name such as
+   * {@code @www.lost-7}. ssyncd neither replicates nor prunes snapshots with such names. The
+   * snapshot is renamed on the child datasets first, and on the top-level dataset last.
    */
   void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failed)
       throws IOException {
@@ -87,8 +88,9 @@ final class ZfsPreservedCopies {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
     for (String name :
-        // ssyncd records each preserved directory by creating an empty marker dataset before moving
-        // the directory. Look for a marker whose move was interrupted, and reuse its name.
+        // Check whether an earlier attempt to move this directory was interrupted, and if so reuse
+        // the name that it chose. Each attempt first creates an empty marker dataset with that
+        // name, and then moves the directory.
         taken) {
       if (pool.copyNames.isPreservedCopyName(name)
           && preservedDirectory(name).equals(Optional.of(hiddenSiblingPath(path, name)))
@@ -167,8 +169,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the directory of moved files that belongs to a preserved copy, if any. The path is
-   * stored in a ZFS property, and is trusted only if the directory is named after the copy.
+   * Returns the directory to which files were moved for the named copy, if the copy consists of
+   * files that were in the way of a mount. The path comes from a ZFS property. It is trusted only
+   * if the directory is named after the copy.
    */
   private Optional<String> preservedDirectory(String name) throws IOException {
     String dataset = pool.copies + "/" + name;

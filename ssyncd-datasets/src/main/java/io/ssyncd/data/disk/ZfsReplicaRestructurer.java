@@ -25,8 +25,9 @@ final class ZfsReplicaRestructurer {
   private static final Logger log = LoggerFactory.getLogger(ZfsReplicaRestructurer.class);
 
   /**
-   * The ZFS property that marks a replica which became a preserved copy in its entirety. Its value
-   * is {@link #LATEST} or {@link #EARLIER}.
+   * The ZFS property that marks a former replica, which was replaced as a whole and is kept for the
+   * operator. Its value is {@link #LATEST} on the most recently replaced replica, and {@link
+   * #EARLIER} on the others.
    */
   private static final String REPLACED_PROPERTY = "ssyncd:replaced";
 
@@ -46,7 +47,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Turns the replica into a preserved copy, and clones a new replica from the given generation.
+   * Rolls the replica back to the given snapshot without losing later data. The current replica is
+   * set aside for the operator, and a clone of the snapshot becomes the new replica.
    */
   void rewind(GenerationName to, long epoch) throws IOException {
     zfs.run("rename", pool.replica, rewindPrefix + to.snapshotName());
@@ -54,7 +56,7 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Turns the entire replica into a preserved copy, and marks it as the most recently replaced
+   * Sets the entire replica aside for the operator, and marks it as the most recently replaced
    * replica.
    */
   void preserveEntireReplica(long epoch) throws IOException {
@@ -82,8 +84,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Returns the datasets of the replica that was most recently preserved in its entirety, or an
-   * empty list if there is none.
+   * Returns the datasets of the former replica that was most recently replaced as a whole and set
+   * aside for the operator. The list is empty if there is no such replica.
    */
   List<ZfsDatasetInfo> listDatasetsOfLastReplacedReplica() throws IOException {
     for (String dataset : listPreservedFormerReplicas()) {
@@ -134,8 +136,9 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Clones a dataset tree at a generation to form the new replica. Each clone is promoted, so that
-   * it owns the snapshots up to its origin and can receive incremental streams.
+   * Creates the new replica by cloning the given snapshot of each dataset in the old replica. Then
+   * runs {@code zfs promote} on each clone, so that the clone takes over that snapshot and all
+   * earlier ones, and can receive incremental streams.
    */
   private void cloneReplicaAtGeneration(String old, GenerationName at) throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(old)) {
@@ -160,8 +163,8 @@ final class ZfsReplicaRestructurer {
   }
 
   /**
-   * Moves out of the replica every dataset that is not at its target path, or that has an ancestor
-   * which is not.
+   * Moves a dataset out of the replica if its current path, or that of an ancestor, differs from
+   * the path that it must have in the received snapshot.
    */
   private void moveMisplacedDatasetsOutOfReplica(GenerationName name, long epoch)
       throws IOException {

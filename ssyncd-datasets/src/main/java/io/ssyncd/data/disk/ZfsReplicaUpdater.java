@@ -129,11 +129,13 @@ final class ZfsReplicaUpdater {
   }
 
   /**
-   * Destroys the new datasets and partial streams of generations whose transfer never completed.
+   * Destroys what incomplete snapshot transfers left behind: newly received datasets and partially
+   * received streams.
    */
   static void discardPartialTransfers(ZfsPool pool, long epoch) throws IOException {
-    // Finish interrupted renames first. A rename can temporarily move child datasets of the replica
-    // into the staging dataset, which this method is about to destroy.
+    // Finish any interrupted renames before destroying the staging dataset, which holds newly
+    // received datasets. While being renamed, existing child datasets of the replica can be located
+    // there too, and they must not be destroyed.
     new ZfsReplicaRestructurer(pool).completePendingChanges(epoch);
     ZfsCleanup deletion = new ZfsCleanup(pool);
     for (ZfsDatasetInfo part : listDatasetsWithInterruptedReceive(pool)) {
@@ -249,7 +251,8 @@ final class ZfsReplicaUpdater {
   }
 
   /**
-   * Copies the host-specific properties of each replaced dataset to its newly received replacement.
+   * Copies host-specific ZFS properties, such as quotas, from each old dataset to the newly
+   * received dataset that replaces it.
    *
    * @param targetPaths maps each dataset's current name to its path in the replica
    */

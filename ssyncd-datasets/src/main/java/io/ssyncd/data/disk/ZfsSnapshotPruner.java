@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Destroys old generations of a ZFS dataset, together with the bookmarks and removed child datasets
- * that are no longer needed.
+ * Destroys old replicated snapshots of a ZFS dataset. Also destroys bookmarks, and replicas of
+ * child datasets that were deleted on the leader, once they are no longer needed.
  */
 final class ZfsSnapshotPruner {
   private static final Logger log = LoggerFactory.getLogger(ZfsSnapshotPruner.class);
@@ -113,9 +113,9 @@ final class ZfsSnapshotPruner {
   }
 
   /**
-   * Returns the proof that a snapshot generation is safe to delete, for a generation that only
-   * child datasets have. The proof is valid if a later snapshot on this disk supersedes the
-   * generation.
+   * Returns a proof that a snapshot is safe to delete, for a snapshot that exists on child datasets
+   * but not on the top-level dataset. The proof is valid only if a later snapshot on this disk
+   * supersedes that snapshot.
    */
   private SafeToDeleteProof deletionProofForChildOnlyGeneration(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));

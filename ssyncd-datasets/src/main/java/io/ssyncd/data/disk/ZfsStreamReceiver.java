@@ -60,8 +60,9 @@ final class ZfsStreamReceiver {
   }
 
   /**
-   * Receives a full stream. Other tools cannot interfere, because a recursive snapshot skips a
-   * dataset that is still incomplete.
+   * Receives a full (non-incremental) ZFS send stream. Unlike an incremental receive, it cannot be
+   * disturbed by other tools' recursive snapshots, because ZFS skips a new dataset that is still
+   * being received.
    */
   void receiveFull(String dataset) throws IOException {
     pool.zfs.runWithInput(buildReceiveArguments(dataset), to -> from.writeSendStream(request, to));
@@ -105,9 +106,9 @@ final class ZfsStreamReceiver {
   }
 
   /**
-   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at a
-   * snapshot that cannot be destroyed, such as the one that ZFS uses as the origin of the running
-   * receive's temporary clone.
+   * Destroys the snapshots that other tools took during the transfer, newest first. Stops at the
+   * first snapshot that cannot be destroyed. For example, ZFS receives into a temporary clone, and
+   * the snapshot from which that clone was made cannot be destroyed.
    */
   private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =

@@ -23,7 +23,8 @@ public final class DatasetStreamServer implements AutoCloseable {
 
   /**
    * The connection limit per client host, which prevents one host from using all of the server's
-   * connections. It allows each dataset its maximum number of streams plus one request.
+   * connections. For each dataset, it allows the maximum number of transfer streams, plus one
+   * connection for other requests.
    */
   private static final int MAX_CONNECTIONS_PER_HOST =
       Dataset.MAX_DATASETS * (DataConfig.MAX_STREAMS + 1);

@@ -23,8 +23,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster service that replicates file sets. It applies its Raft log entries alongside the
- * replicated session state. Every member runs it, even one without file sets, because the version
+ * Replicates file sets as an additional state machine on the Raft log, next to the one for sticky
+ * sessions. Every member runs this service, even a member without file sets, because the version
  * history is cluster-wide state.
  */
 public final class ClusterFiles extends FileSetOperatorCommands implements ClusterService {

@@ -8,7 +8,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Dismisses a file set's conflict copies on every member that reports some. No quorum is needed.
+ * Clears the warning about a file set's conflict copies (backups of overwritten local edits) on
+ * every member that reports such copies. No quorum is needed.
  */
 final class ConflictCopyDismisser {
   private ConflictCopyDismisser() {}

@@ -7,14 +7,16 @@ import java.util.Map;
 
 /**
  * Detects local edits that are identical to a change that another member published, as happens when
- * an Ansible playbook runs on all hosts. Once that version is installed, such edits no longer look
- * like local edits. If the version is rolled back, this member must still save the edits, because
- * the publishing member may have replaced its own copy by then.
+ * an Ansible playbook runs on all hosts.
+ *
+ * <p>Such edits must be detected before that version is installed, because afterwards they no
+ * longer look like local edits. If the version is rolled back, this member must back them up,
+ * because the publishing member may no longer have them.
  */
 final class DuplicateEdits {
   /**
-   * Tests for a local edit that duplicates a version's change. The static methods of the enclosing
-   * class implement this interface.
+   * Tests whether a local edit makes the same change as a published version. Callers pass a method
+   * reference to one of the static methods of the enclosing class.
    */
   @FunctionalInterface
   interface DuplicateEditDetector {
@@ -38,9 +40,9 @@ final class DuplicateEdits {
   }
 
   /**
-   * Returns whether a user rewrote a file with exactly the content that the installed ({@code
-   * outgoing}) version already has, and the {@code incoming} version would remove that content.
-   * Such a write is visible only in the file's modification time.
+   * Returns whether installing {@code incoming} would overwrite or delete a file that a user has
+   * saved locally without changing its content. Such a file has the same content as in the
+   * installed version, {@code outgoing}, but a different modification time.
    */
   static boolean wouldReplaceFileRewrittenWithSameContent(
       Manifest outgoing, Manifest local, Manifest incoming) {

@@ -10,14 +10,15 @@ import java.util.TreeSet;
 
 /**
  * Blocks publishing while members disagree on which files belong to a file set. The settings {@code
- * exclude} and {@code only} select those files. If they differed, a member would delete the local
- * files that the publisher had left out.
+ * exclude} and {@code only} select those files. If these settings differed, a member would delete
+ * the local files that the publisher had left out.
  *
- * <p>With the setting {@code only}, most of a directory could be deleted, and ssyncd 1.0.0 does not
- * know that setting. Even unreachable members must therefore have reported the same patterns. Their
- * reports are stored on disk, so that they survive a restart.
+ * <p>The setting {@code only} needs a stricter check. A member that lacks it, such as one running
+ * ssyncd 1.0.0, could delete most of its directory. If {@code only} is set, even unreachable
+ * members must therefore have reported the same patterns. Their reports are stored on disk, so that
+ * they survive a restart.
  *
- * <p>Only the file set's thread uses this class.
+ * <p>Used by the file set's thread alone.
  */
 final class FileSelectionGuard {
   private final FileSet set;

@@ -128,7 +128,10 @@ final class FileSetContentStore {
     pins.put(set + '/' + use, manifest);
   }
 
-  /** Removes the set's pin for the given purpose, so that its manifest may be garbage-collected. */
+  /**
+   * Stops protecting the manifest that the file set had pinned for the purpose {@code use}, so that
+   * the manifest may be garbage-collected.
+   */
   void unpin(String set, String use) {
     pins.remove(set + '/' + use);
   }
@@ -160,9 +163,10 @@ final class FileSetContentStore {
   }
 
   /**
-   * Returns the hashes of the manifests whose file contents the given member must retain. A version
-   * that was discarded before going live is retained only by its author, because that version may
-   * have filled another member's disk.
+   * Returns the hashes of the manifests whose file contents the given member must keep on disk.
+   * Members keep the contents of all versions in the history, with one exception: only the author
+   * keeps a version that was discarded before it went live. Such a version may have failed by
+   * filling another member's disk.
    */
   Set<Hash> manifestsRetainedBy(String member) {
     return manifestHashesOfMatchingVersions(

@@ -68,8 +68,8 @@ final class FileSetCoordinator {
   }
 
   /**
-   * Starts the loop, or runs it immediately after a version has changed. Never blocks, and may be
-   * called from any thread.
+   * Runs the coordinator's periodic work as soon as possible. Call this at startup and whenever a
+   * file set version changes. Never blocks, and may be called from any thread.
    */
   void schedulePeriodicWorkNow() {
     if (!runScheduled.getAndSet(true)) {
@@ -174,8 +174,8 @@ final class FileSetCoordinator {
   }
 
   /**
-   * Called when the proposal of a rollout step completes. If the commit is unconfirmed, the next
-   * pass decides the step again.
+   * Called when Raft has committed, or failed to confirm, the log entry for a rollout step. A
+   * failure is only logged, because the coordinator's next periodic run decides the step again.
    */
   private void onProposalComplete(String name, @Nullable Throwable error) {
     proposing.remove(name);

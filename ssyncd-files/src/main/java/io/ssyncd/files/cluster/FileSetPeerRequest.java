@@ -56,8 +56,9 @@ record FileSetPeerRequest(
      */
     WHOLE,
     /**
-     * Dismisses the file set's conflict copies; the response is their number (i32). Release 1.0.0
-     * reports no copies, so it never receives this request.
+     * Asks a member to dismiss (stop reporting) its conflict copies, which are backups of
+     * overwritten local edits. The response is the number of dismissed copies (i32). A member that
+     * runs ssyncd 1.0.0 reports no copies, so it never receives this request.
      */
     DISMISS
   }

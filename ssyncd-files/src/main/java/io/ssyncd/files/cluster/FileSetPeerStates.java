@@ -89,7 +89,10 @@ final class FileSetPeerStates {
     }
   }
 
-  /** Polls every reachable balancer, even if its state seems unchanged. */
+  /**
+   * Requests the file set states from every reachable load balancer, even if its advertised state
+   * digest is unchanged.
+   */
   void pollAll() {
     publishDigestAndPollPeers(/* urgent= */ true);
   }

@@ -40,7 +40,10 @@ final class FileSetPublisher {
   /** A committed version whose outcome a local caller awaits, and the time of its proposal. */
   private record VersionAwaitingRollout(long number, long sinceNanos) {}
 
-  /** A publish request that is retried once the version in progress has finished. */
+  /**
+   * A request to publish files that is postponed until the current rollout of another version has
+   * finished.
+   */
   private record DeferredRequest(
       long after, Runnable retry, CompletableFuture<FileSetVersion> done) {}
 
@@ -250,9 +253,11 @@ final class FileSetPublisher {
   }
 
   /**
-   * Returns whether this member has the cluster's current version installed. A later version that
-   * the cluster has rolled back also counts, because this member may be unable to roll back, for
-   * example if an upgraded service rejects its old configuration.
+   * Returns whether this member has the cluster's current file set version installed.
+   *
+   * <p>Also returns true if the cluster has rolled back to its current version, but this member
+   * still has the failed newer version. A member may be unable to roll back, for example if an
+   * upgraded service rejects its old configuration.
    */
   private boolean hasAppliedCurrentVersion(FileSetVersionHistory history) {
     FileSetVersion live = history.find(tree.liveVersion());
@@ -261,8 +266,9 @@ final class FileSetPublisher {
   }
 
   /**
-   * Defers a request until the version in progress has finished. Rejects the request instead if
-   * that version comes from another member and is not installed here.
+   * Postpones a publish request until the version that is being rolled out has finished its
+   * rollout. Rejects the request instead if another member published that version and this member
+   * has not installed it.
    */
   private void deferOrReject(
       FileSetVersion first, Runnable retry, CompletableFuture<FileSetVersion> done)

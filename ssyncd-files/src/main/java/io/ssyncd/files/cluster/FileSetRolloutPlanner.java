@@ -126,9 +126,10 @@ final class FileSetRolloutPlanner {
         return createStateChangeEntry(live, State.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != live.number()) {
-        // The next member to reload has not installed the new version yet, for example because it
-        // was unreachable. The version is already live, so this member can no longer veto it. Wait
-        // for the member, unless it has refused the version or the timeout has expired.
+        // The member whose turn it is to reload has not installed the new version yet, for example
+        // because it was unreachable. Wait for that member. Skip it if it has refused the version
+        // or the timeout has expired: once a version is live, such a refusal no longer stops the
+        // rollout.
         if (state != null
                 && state
                     .prepared()

@@ -24,8 +24,9 @@ import org.slf4j.LoggerFactory;
  */
 record FileSetSettingsDigest(List<Integer> values, String directoryId) {
   /**
-   * The name of the combined hash of the settings {@code exclude} and {@code only}. They share one
-   * hash, so that release 1.0.0, which does not know {@code only}, still notices a difference.
+   * The label under which a mismatch in the setting {@code exclude} or {@code only} is reported.
+   * The two settings are hashed together. A member that runs ssyncd 1.0.0, which does not know
+   * {@code only}, therefore still notices a mismatch.
    */
   static final String SELECTION_KEY = "exclude or only";
 

@@ -95,8 +95,9 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Returns the staged version if there is one, otherwise the current version, or null if neither
-   * exists.
+   * Returns the version that this member should work on next. A new version that the members are
+   * still staging and checking comes first. Otherwise it is the cluster's current version, or null
+   * if there is none.
    */
   private @Nullable FileSetVersion targetVersion() {
     FileSetVersionHistory now = context.table().historyOf(name);
@@ -132,8 +133,8 @@ final class FileSetVersionInstaller {
       }
       FileSetStepProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.liveVersion()) {
-        // The recorded reload result belongs to a version that is neither wanted nor installed any
-        // more, such as one that was rolled back. Discard that result.
+        // The recorded result of the last service reload is outdated: its version is neither the
+        // one to install nor the installed one, for example after a rollback. Discard that result.
         reloadState.reset();
       }
       failedVersion = 0;

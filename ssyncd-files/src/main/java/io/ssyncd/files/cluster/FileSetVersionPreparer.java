@@ -134,7 +134,8 @@ final class FileSetVersionPreparer {
   }
 
   private void reportProgress(long version, int done) {
-    // Keep the previous attempt's error, so that it can be reported if this attempt times out.
+    // Keep the error text of an earlier failed attempt to prepare this version, so that the leader
+    // can report it if the preparation times out.
     progress =
         FileSetStepProgress.ofWorkInProgress(
             version, done, progress.version() == version ? progress.reason() : "");

@@ -95,10 +95,10 @@ final class FileSetVersionSwitcher {
     long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findVersionPublishedOnTopOf(versions, base);
-    // Decide whether local edits can still be detected reliably. They are detected by comparing the
-    // directory with the version that this member last published. That fails if the cluster has
-    // pruned the version, or if the directory has no installed version and may be on another disk.
-    // In both cases, the existing files must be saved as conflict copies.
+    // Local edits are found by comparing the directory with the version that this member last
+    // published. That comparison is unreliable in two cases: the cluster has pruned that version
+    // from its history, or the directory has no installed version and so may be on another disk.
+    // The existing files must then be backed up as conflict copies.
     boolean inDoubt =
         base == 0 ? own != null : ownVersions.isOwnVersionPossiblyPruned(versions, base);
     if (base == 0) {
@@ -124,9 +124,9 @@ final class FileSetVersionSwitcher {
             && !madeFromLiveDirectory
             && hasDuplicateEdit(base, manifest, DuplicateEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
-      // The new version contains a change that a user also made locally. Record that on disk before
-      // changing any file, so that a rollback still saves the local edit after a crash during the
-      // installation.
+      // A user has made the same change locally that the new version contains. A rollback of that
+      // version must back up the user's edit. Record this on disk before changing any file, so that
+      // it is still known after a crash during the installation.
       stateFile.saveUnfinishedRolloutVersionWithLocalEdits(next.number());
     }
     stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());
@@ -203,9 +203,9 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether {@code detector} finds a local edit that duplicates a change between the two
-   * versions. Returns true if the comparison fails, because a false positive only costs a conflict
-   * copy.
+   * Returns whether a user has locally made a change that also lies between the versions {@code
+   * base} and {@code next}, as judged by {@code detector}. Also returns true if the comparison
+   * fails, because a false positive only causes an unnecessary backup (conflict copy).
    */
   private boolean hasDuplicateEdit(
       long base, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {

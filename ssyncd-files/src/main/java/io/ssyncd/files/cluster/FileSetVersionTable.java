@@ -32,8 +32,8 @@ import java.util.function.Consumer;
  */
 final class FileSetVersionTable implements StateMachine {
   /**
-   * The maximum number of file sets that have ever had a version. It is twice the configuration
-   * limit, because removed file sets stay in the table.
+   * The maximum number of file sets in this table. It is twice the number that a configuration may
+   * define, because a file set stays in the table after it is removed from the configuration.
    */
   static final int MAX_SETS = 2 * FileSet.MAX_SETS;
 

@@ -38,8 +38,8 @@ final class FileSetWarnings {
   }
 
   /**
-   * Returns the warnings that also appear on witnesses and on members that do not hold the file
-   * set.
+   * Returns the file set's warnings that every member shows, including witnesses and members that
+   * do not hold the file set.
    */
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
@@ -157,8 +157,8 @@ final class FileSetWarnings {
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
     }
-    // Members install a version one at a time, so a single copy is normal during a rollout. Warn
-    // about a single copy only after the rollout has succeeded.
+    // Members install a version one at a time, so during a rollout it is normal that only one
+    // member has the version. Warn about that only after the rollout has succeeded.
     boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(

@@ -120,8 +120,9 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /**
-   * Installs the last known version (see {@link FileSetVersionInstaller#restoreLastKnown}), and
-   * updates the reported state before returning. Must be called on the file set's thread.
+   * Installs the newest successfully rolled-out version that is completely stored on this host.
+   * Then updates the state that is reported to other members. Must be called on the file set's
+   * thread.
    */
   FileSetVersion restoreLastKnown() throws IOException, RefusedException {
     FileSetVersion written = installer.restoreLastKnown();
@@ -335,8 +336,8 @@ final class FileSetWorker implements AutoCloseable {
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();
-    // Mark the installed version as scanned before the scan runs, so that a failed scan is retried
-    // on the regular schedule rather than immediately.
+    // Remember the installed version as already scanned, even though the scan has not run yet. If
+    // the scan fails, it is then retried on the regular schedule rather than immediately.
     scannedVersion = tree.liveVersion();
     digest = null;
     matchesLiveVersion = false;
@@ -365,8 +366,8 @@ final class FileSetWorker implements AutoCloseable {
               + FileSetContext.errorMessage(e);
       if (depth
           == ScanDepth
-              // Record the time of a full scan even though it failed, so that a caller who waits
-              // for the scan receives the error.
+              // Record the time of this full scan even though it failed. A caller waits for that
+              // time to advance, and can then read the error.
               .ALL_FILES) {
         lastFullScanManifest = null;
         readMs = now;

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Handles this host's unpublished edits to a file set. They are published if the set has automatic
- * publishing, and reported as a warning otherwise. Runs on the file set's thread, except for {@link
- * #problem} and {@link #reason}.
+ * publishing, and reported as a warning otherwise. Runs on the file set's thread; only {@link
+ * #describeUnpublishedEdits} and {@link #refusalReason} may be called from other threads.
  */
 final class LocalEditPublisher {
   /**
@@ -70,9 +70,9 @@ final class LocalEditPublisher {
         && !digest.equals(refusedDigest)
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // Forget which directory contents were last refused, because this new attempt replaces the
-      // warning about them. Otherwise, if a user reverted to those contents, they would be skipped
-      // without any warning.
+      // refusedDigest identifies directory contents that failed to publish and are not retried.
+      // Clear it, because this new attempt replaces the warning about that failure. Otherwise, if a
+      // user reverted to those contents, they would stay unpublished without any warning.
       refusedDigest = null;
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused = done.whenComplete((version, error) -> onPublishFinished(digest, version, error));

@@ -102,8 +102,8 @@ final class LocalFileSets implements AutoCloseable {
     after.start();
     FileSet next = Objects.requireNonNull(configured.get(name));
     if (!next.equals(now)) {
-      // The configuration changed again during this restart, and only the stopped worker was
-      // notified. Restart the new worker with the latest settings.
+      // The configuration changed again while the file set's worker was being replaced, and only
+      // the old worker was notified. Restart the new worker with the latest settings.
       reconfigure(next);
     }
   }

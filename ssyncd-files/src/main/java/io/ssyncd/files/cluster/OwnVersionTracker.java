@@ -14,9 +14,12 @@ import org.jspecify.annotations.Nullable;
  * Tracks the file set versions that this member published from its own directory, until their
  * rollout has succeeded or failed. The tracking survives restarts.
  *
- * <p>After a success, the version is the merge base for later local edits. After a rollback, this
- * member reports all of the version's changes as conflicts, even if its directory no longer has
- * them. Users may have made the same changes on other members.
+ * <ul>
+ *   <li>If the rollout succeeds, later local edits are compared with that version.
+ *   <li>If the version is rolled back, this member backs up all files that the version changed as
+ *       conflict copies. It does so even if its own directory no longer has those changes, because
+ *       users may have made the same changes on other members.
+ * </ul>
  *
  * <p>Runs on the file set's thread.
  */
@@ -48,9 +51,9 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Records on disk that this member is about to propose a version from its live directory. Call
-   * this before proposing the version to the Raft log. If the files come from another source,
-   * nothing is stored, and any earlier record of the same proposal is removed.
+   * Call this before proposing a file set version to the Raft log. If the version's files come from
+   * this member's live directory, the proposal is recorded on disk. If they come from elsewhere,
+   * any earlier record of the same proposal is removed instead.
    */
   void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
     List<Proposal> all = new ArrayList<>(stateFile.proposals());
@@ -92,8 +95,9 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Reports this member's versions that were rolled back, and stops tracking the proposals that are
-   * finished.
+   * Checks the rollout result of each version that this member proposed. If a version was rolled
+   * back, its changed files are backed up as conflict copies. A proposal is no longer tracked once
+   * its result is handled.
    */
   void handleRolloutOutcomes() throws IOException {
     FileSetVersionHistory versions = context.table().historyOf(name);
@@ -119,8 +123,8 @@ final class OwnVersionTracker {
     if (version.state() == State.BACK && live != version.number()) {
       FileSetVersion repair = findVersionPublishedOnTopOf(versions, version.number());
       if (repair
-          // This member could not roll back the failed version, and published a later version on
-          // top of it instead. No local edit was undone, so there is no conflict to report.
+          // This member could not roll back the failed version, and instead published a corrected
+          // version based on it. No local edit was undone, so no backup (conflict copy) is needed.
           != null) {
         return repair.state() == State.PROVEN;
       }

@@ -11,10 +11,12 @@ import java.util.Set;
  * Remembers the file set versions that this member has recently proposed, and where their files
  * came from.
  *
- * <p>A version that was made from this member's live directory is not installed again, because that
- * would overwrite newer local edits. This exception applies only to that exact proposal. Another
- * version with the same content is installed normally, because a user may have reverted the
- * directory meanwhile. Not thread-safe.
+ * <p>If this member proposed a version from its live directory, it skips installing that version,
+ * because the installation would overwrite newer local edits. The version is recognised by its
+ * proposal, not by content alone: another version with equal content must be installed, because a
+ * user may have reverted the directory meanwhile.
+ *
+ * <p>Not thread-safe.
  */
 final class RecentVersionProposals {
   private final String self;
@@ -55,7 +57,10 @@ final class RecentVersionProposals {
         .forEach(each -> withdrawn.add(each.getKey()));
   }
 
-  /** Returns whether a version resulted from a cancelled proposal. */
+  /**
+   * Returns whether the version was created by a withdrawn proposal, which means that the proposed
+   * edits have since been undone on this member.
+   */
   boolean isWithdrawn(FileSetVersionHistory versions, FileSetVersion version) {
     return withdrawn.stream().anyMatch(each -> wasCreatedByProposal(versions, version, each));
   }
@@ -91,8 +96,8 @@ final class RecentVersionProposals {
   }
 
   /**
-   * Forgets the proposals after a version switch. Earlier edits are by then either in a version or
-   * in conflict copies.
+   * Forgets where the files of the recorded proposals came from. Call this after installing a
+   * version: by then, all earlier local edits are either published or backed up as conflict copies.
    */
   void clear() {
     sourceByProposal.clear();

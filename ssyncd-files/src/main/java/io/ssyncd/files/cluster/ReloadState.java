@@ -12,7 +12,8 @@ final class ReloadState {
   private FileSetStepProgress progress;
 
   /**
-   * The version under rollout for which the leader has allowed this member to reload its service.
+   * During a rollout, the leader lets the members reload their services one at a time. This is the
+   * number of the version for which this member last received that permission.
    */
   private volatile long permittedVersion;
 

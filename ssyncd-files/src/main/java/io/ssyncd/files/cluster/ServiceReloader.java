@@ -64,7 +64,8 @@ final class ServiceReloader {
         reloadState.progress().hasVersionAndState(number, FileSetStepProgress.State.REFUSED);
     reloadState.setProgress(FileSetStepProgress.ofWorkInProgress(number, 0, ""));
     publishState.run();
-    // If the reload fails or is interrupted, the version that the service has loaded is unknown.
+    // Record the loaded version as unknown (0) before reloading, so that the record stays correct
+    // if the reload fails or is interrupted.
     stateFile.saveReloadedVersion(0);
     try {
       reloadKeepingLocalEditsIfPossible(current, retry);
@@ -98,9 +99,9 @@ final class ServiceReloader {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
       }
-      // Wait before moving the local edits away, because a program may still be writing them. Wait
-      // for only a quarter of the reload timeout, after which the leader would roll the version
-      // back.
+      // A program may still be writing the local edits that block the reload, so wait before moving
+      // them to conflict copies. Wait at most a quarter of the reload timeout, because the leader
+      // rolls the version back when the full timeout expires.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
       if ((e.isFileStillBeingWritten() || !tree.isStableEnoughToPublish())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {

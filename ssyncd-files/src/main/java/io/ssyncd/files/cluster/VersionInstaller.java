@@ -10,14 +10,15 @@ import java.io.InterruptedIOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts the files of a version in place on this member. It runs {@link FileSetVersionPreparer} and
- * {@link FileSetVersionSwitcher}, and keeps the copy of the outgoing version that a rollback needs.
- * Runs on the file set's thread, unless a method says otherwise.
+ * Installs a file set version on this member: {@link FileSetVersionPreparer} fetches and checks the
+ * files, and {@link FileSetVersionSwitcher} moves them into the live directory. This class also
+ * keeps a copy of the replaced version for a rollback. Runs on the file set's thread, unless a
+ * method says otherwise.
  */
 final class VersionInstaller {
   /**
-   * After this many consecutive failures to switch, the version is refused. A single failure may
-   * only mean that a user is editing the files.
+   * This member refuses a version after this many consecutive failures to move its files into the
+   * live directory. A single failure may only mean that a user is editing the files.
    */
   private static final int MAX_SWITCH_FAILURES = 3;
 

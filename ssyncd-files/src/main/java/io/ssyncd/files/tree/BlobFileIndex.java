@@ -104,7 +104,8 @@ final class BlobFileIndex {
   private void indexFile(Path file) {
     try {
       for (Map.Entry<Hash, BlobLocation> each : readLocations(file).entrySet()) {
-        // Keep the known location if it is intact, because this file may hold a damaged duplicate.
+        // If the index already has an intact copy of this blob, keep that location, because the
+        // copy in the file being indexed may be damaged.
         BlobLocation other = locations.get(each.getKey());
         if (other == null || !other.matchesHash(each.getKey())) {
           locations.put(each.getKey(), each.getValue());
@@ -188,8 +189,9 @@ final class BlobFileIndex {
    * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
    * #compact}.
    *
-   * <p>Files that were not indexed before this call are not returned until the next call. Their
-   * blobs may be in use, but too new to appear in {@code referenced}.
+   * <p>A file that this call discovers on disk for the first time is indexed, but only returned by
+   * the next call. Its blobs may be in use although they are too new to appear in {@code
+   * referenced}.
    */
   synchronized List<Path> dropUnreferencedBlobsAndListFilesToCompact(Collection<Hash> referenced)
       throws IOException {

@@ -134,7 +134,7 @@ final class ConflictCopies {
     return paths;
   }
 
-  /** Makes the copies and their records durable. */
+  /** Syncs the conflict copies and the index that lists them to disk. */
   void sync() throws IOException {
     records.sync();
   }
@@ -207,9 +207,9 @@ final class ConflictCopies {
       if (!each.hasCopy()
           && version >= each.base()
           && each.undone().equals(UndoneChanges.describeOwnerAndMode(entry))) {
-        // This report is about a lost deletion, owner change or mode change, and the version now
-        // contains that change. Remove the report only if the file on disk has the change too.
-        // Otherwise an unpublished edit could revert the change again.
+        // This entry reports a local deletion, owner change or mode change that was overwritten.
+        // The given version now contains that same change. Remove the entry only if the file on
+        // disk shows the change too, because otherwise an unpublished edit could revert it again.
         if (each.undone().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

@@ -231,8 +231,8 @@ public final class DiskBlobStore implements BlobStore {
       try {
         files.compact(each);
       } catch (IOException e) {
-        // Continue, because on a full disk, compacting the other files frees the space that this
-        // file needs.
+        // Continue with the other blob files. If the disk is full, compacting them frees the space
+        // that a later attempt on this file needs.
         failure = e;
       }
       throttle.yieldIfBusy();

@@ -309,8 +309,8 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean installVersion(
       long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
       throws IOException {
-    // Reuse the last directory scan only if this installation keeps local edits. Otherwise scan
-    // again, to find the edits that inotify missed before they are discarded.
+    // If this installation discards local edits, do not reuse the last directory scan. A fresh scan
+    // also finds the edits that inotify missed, so that they are backed up first.
     FileSetScanResult last =
         version <= liveVersion()
                 || !cause.keepsNonConflictingEdits()

@@ -14,16 +14,16 @@ import java.util.function.LongSupplier;
  * Limits how long continuously changing files can delay the publication of other edits.
  *
  * <ol>
- *   <li>The first file change starts a delay (a <i>hold</i>). Normally the delay ends with a scan,
- *       once no file has changed for the quiet period {@code settle}.
- *   <li>If the delay reaches its time limit first, a scan is <i>forced</i>. That scan publishes
+ *   <li>Normally, edits are published once no file has changed for the quiet period (the setting
+ *       {@code settle}).
+ *   <li>If files keep changing until a maximum delay is reached, a scan is forced. It publishes
  *       everything except the paths that are open or have just changed.
- *   <li>Those paths are marked <i>unstable</i>. Their later changes start no new delay, so other
- *       edits are again published after the usual quiet period.
+ *   <li>Those paths are marked as unstable. Their later changes are ignored when measuring the
+ *       quiet period, so they no longer delay other edits.
  * </ol>
  *
- * <p>A program that keeps creating files under new names is never recognised as unstable in time.
- * It causes one forced scan each time the limit is reached.
+ * <p>Marking paths does not help against a program that keeps creating files under new names. Such
+ * a program causes one forced scan each time the maximum delay is reached.
  *
  * <p>Used only by the file set's thread.
  */
@@ -32,8 +32,8 @@ final class EditDebouncer {
   private static final int SETTLES_PER_LIMIT = 10;
 
   /**
-   * The maximum number of tracked paths, which is twice a file set's file limit. Beyond it, change
-   * events are treated as lost.
+   * The maximum number of recently changed paths that are tracked: twice a file set's file limit.
+   * If more paths change, the debouncer assumes that any path may have changed.
    */
   private static final int MAX_RECENT_PATHS = 20_000;
 
@@ -103,8 +103,8 @@ final class EditDebouncer {
   }
 
   /**
-   * Returns the time until a scan is due regardless of events. Continuously changing paths are
-   * polled, because no event reports that a file was closed.
+   * Returns the time until the directory must be scanned even if no inotify event arrives. Files
+   * that keep changing need such polling, because no event reports that a file was closed.
    */
   long nanosUntilScanDue(long now) {
     if (holding) {
@@ -122,7 +122,10 @@ final class EditDebouncer {
     holding &= !forced;
   }
 
-  /** Returns whether the last scan must be published although files are still changing. */
+  /**
+   * Returns whether the last scan was forced because files kept changing for the maximum
+   * publication delay. Its result is published without waiting for the changes to stop.
+   */
   boolean isScanForcedByMaxDelay() {
     return forced;
   }

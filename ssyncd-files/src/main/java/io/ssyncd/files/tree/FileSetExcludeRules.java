@@ -107,8 +107,9 @@ final class FileSetExcludeRules {
   }
 
   /**
-   * Returns a version's manifest without the paths that this member's {@code only} patterns do not
-   * match. A version has such paths if it was published without that setting.
+   * Returns a manifest without the paths that this member does not replicate because of its {@code
+   * only} setting, an allowlist of top-level names. A version contains such paths if it was
+   * published without that setting.
    */
   Manifest filterByOnlySetting(Manifest version) {
     return only.isEmpty()

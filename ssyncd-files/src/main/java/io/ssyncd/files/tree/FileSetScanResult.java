@@ -94,8 +94,9 @@ final class FileSetScanResult {
   }
 
   /**
-   * Returns whether an entry changed during this scan or within {@code before} of its start. A time
-   * in the future does not count, because it means that the clock was set back.
+   * Returns whether the path changed during this scan, or at most the duration {@code before}
+   * earlier than the scan's start. A change time in the future is ignored, because it means that
+   * the clock was set back.
    */
   boolean changedWithin(String path, Duration before) {
     FileStat stat = stats.get(path);
@@ -121,9 +122,10 @@ final class FileSetScanResult {
   }
 
   /**
-   * Clears the error about a directory with the sticky bit. Call this when the scanned files are
-   * only passed to the check command and not published. The sticky bit does not affect that
-   * command, and discarding the local edits would not remove the bit.
+   * Clears the error that a scan records for a directory with the sticky bit, which blocks
+   * publishing. Call this when the scanned files are only validated by the check command. The
+   * sticky bit is irrelevant to that command, and failing the check would discard the local edits
+   * without removing the bit.
    */
   void clearStickyBitError() {
     stickyBitError = null;

@@ -104,8 +104,8 @@ final class FileSetScanner {
   }
 
   /**
-   * Returns a version's manifest without the paths that the file set's {@code only} patterns do not
-   * match.
+   * Returns a manifest without the paths that the file set's {@code only} setting (an allowlist of
+   * top-level names) leaves out of replication.
    */
   Manifest filterByOnlySetting(Manifest version) {
     return excludes.filterByOnlySetting(version);

@@ -93,8 +93,8 @@ final class FileSetVersionMarkers {
   }
 
   /**
-   * Returns whether the marker file was deleted or replaced while the file set's directory still
-   * exists.
+   * Returns whether the file that records the installed version was deleted or replaced, while the
+   * file set's directory still exists.
    */
   boolean isLiveMarkerLost() throws IOException {
     return liveMarker().version() != 0 && hasLiveFileChanged() && Files.isDirectory(root);
@@ -130,7 +130,8 @@ final class FileSetVersionMarkers {
     }
     Optional<FileSetVersionMarker> journal = FileSetVersionMarker.read(journalFile);
     if (journal.isEmpty()) {
-      // The journal is damaged, so the directory's state is unknown. Treat it as having no version,
+      // The journal file, which names the version that was being installed, is damaged. The
+      // directory's state is therefore unknown. Treat the directory as having no installed version,
       // which prevents publishing.
       Files.deleteIfExists(liveFile);
       live = FileSetVersionMarker.NONE;

@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides when a file set's directory must be scanned. inotify events can be lost, so scans are
- * also due periodically. Used by one thread, except for {@link #isFullyWatched} and {@link
- * #overflows}.
+ * also due periodically. Used by one thread, but other threads may call {@link #isFullyWatched} and
+ * read the count of inotify queue overflows.
  */
 final class FileSetWatcher implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(FileSetWatcher.class);
@@ -68,8 +68,8 @@ final class FileSetWatcher implements Closeable {
   private boolean unstablePathChanged;
 
   /**
-   * Whether the last scan found a file that is open for writing and still delays the publication of
-   * other edits.
+   * Whether publishing is waiting for a file to be closed that the last scan found open for
+   * writing.
    */
   private boolean awaitsOpenFile;
 
@@ -162,9 +162,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Processes the pending inotify events during a directory scan. Unlike {@link #processEvents}, it
-   * keeps the timer running that limits how long publishing is delayed, because the scan may still
-   * find a file that is open for writing.
+   * Processes the pending inotify events while a directory scan is running. Unlike {@link
+   * #processEvents}, this method never resets the timer for the maximum publication delay. The scan
+   * may still find a file that is open for writing, in which case the delay continues.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {
@@ -215,8 +215,9 @@ final class FileSetWatcher implements Closeable {
   }
 
   /**
-   * Returns the directory's device and inode, or null if it is missing. No event reports that
-   * another directory has replaced it.
+   * Returns the device and inode of the file set's directory, or null if it is missing. The caller
+   * compares these values to detect that the directory was replaced, because inotify does not
+   * report that.
    */
   private @Nullable Object readDirectoryKey() {
     try {
@@ -241,7 +242,9 @@ final class FileSetWatcher implements Closeable {
           any |= recordChange(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
-      if (!key.reset()) { // The watched directory was deleted.
+      // The watch key is no longer valid, because its directory was deleted. That counts as a
+      // change if the directory was still being watched.
+      if (!key.reset()) {
         any |= keys.remove(key);
       }
     }

@@ -140,13 +140,16 @@ final class JournaledTreeSwitcher {
     try {
       return scanner.scan(ScanDepth.CHANGED_FILES, next.abandoned());
     } catch (RefusedException e) {
-      // The scanner throws RefusedException only if the file set's directory is missing, so report
-      // an I/O error.
+      // The scanner throws RefusedException only if the file set's directory is missing. That is a
+      // disk problem and not a rejection of the files, so convert it to an IOException.
       throw new IOException(e.getMessage(), e);
     }
   }
 
-  /** Restores a lost version marker, and completes a switch that was interrupted. */
+  /**
+   * Completes the installation of a version if it was interrupted. First rewrites the file that
+   * records the installed version, if that file was deleted or replaced.
+   */
   void recoverInterruptedSwitch() throws IOException {
     if (markers.isLiveMarkerLost()) {
       ensureMetadataDirectory();
@@ -209,9 +212,9 @@ final class JournaledTreeSwitcher {
       SwitchPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
-    // Choose the version with which the directory is compared to find local edits. This is normally
-    // the installed version. The publisher of the very first version has none installed, so it uses
-    // the incoming version, which was made from its own directory.
+    // Local edits are normally found by comparing the directory with the installed version. The
+    // member that published the very first version has no version installed yet. It compares with
+    // the incoming version instead, which was made from its own directory.
     boolean authored = installedVersion == 0 && plan.preserveBase();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
@@ -236,8 +239,9 @@ final class JournaledTreeSwitcher {
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
           UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
-      // If this member also deleted a path and then created it again, the new local file supersedes
-      // the incoming version's deletion. Do not report that as a conflict.
+      // The incoming version deletes these paths, but this member keeps its own files. Do not
+      // report a conflict for a path that this member also deleted and then created again, because
+      // the new file is newer than the deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordUndoneChanges(
           remote, Cause.EDITED_HERE, installedVersion, plan.version());

@@ -45,8 +45,8 @@ final class LiveDirectoryUpdate {
   private final Set<String> movedWithDirectory = new HashSet<>();
 
   /**
-   * The directories whose permissions become wider. They are changed last, after the old files that
-   * they protected are gone.
+   * The directories to which the new version grants additional permissions. Their modes are changed
+   * last, so that files of the old version are never exposed to more users.
    */
   private final List<TreeEntry> directoriesGainingPermissions = new ArrayList<>();
 
@@ -136,8 +136,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns whether a path must be removed. A merge keeps paths that cannot be replicated, such as
-   * symbolic links that point outside the file set.
+   * Returns whether a path must be removed from the live directory because the target version lacks
+   * it. Exception: an update that keeps local edits also keeps paths that cannot be replicated,
+   * such as symbolic links that point outside the file set.
    */
   private boolean mustBeRemoved(String path) {
     return !wanted.containsKey(path)
@@ -234,8 +235,9 @@ final class LiveDirectoryUpdate {
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
       if (!wasSubtreeUpToDateWhenScanned(
-          // Create the missing directory, unless the last scan found it up to date. In that case a
-          // user deleted it after the scan, and the deletion is kept as a local edit.
+          // The directory is missing. If the last scan still saw it with the wanted contents, a
+          // user has just deleted it, and that deletion is kept as a local edit. Otherwise create
+          // it.
           entry)) {
         installNewDirectory(entry);
       }
@@ -292,15 +294,17 @@ final class LiveDirectoryUpdate {
       return;
     }
     if (!ThreeWayMerge.hasSameContent(
-        entry, sent)) { // The local content is kept; only the version's owner and mode are applied.
+        // The merge chose this member's edited content over the incoming file. Leave the content
+        // alone, and set only the owner and mode.
+        entry, sent)) {
       tree.setFileOwnerAndMode(entry);
       return;
     }
     FileStat current = statOrNull(path);
     String source = version + "/" + path;
-    // Create the replacement file now if the staging directory has no usable one. The file was not
-    // staged if the live file was still up to date at that time. A staged file is unusable if the
-    // merge kept a local owner or mode.
+    // Create the replacement file now if the staging directory has no usable one. That happens in
+    // two cases. Either staging skipped the file because the live file was up to date at that time,
+    // or the staged file has the wrong owner or mode because a local change to them is kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
       staged.createEntry(entry);
       source = StagedTree.SINGLE_ENTRY_NAME;
@@ -326,8 +330,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Saves a conflict copy if the file's content is in no known version, has changed since the scan,
-   * or is open for writing.
+   * Backs up a live file as a conflict copy if it may hold a local edit. That is the case if its
+   * content matches neither the old nor the new version, if it has changed since the scan, or if it
+   * is open for writing.
    */
   private void saveConflictCopyIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
@@ -356,9 +361,9 @@ final class LiveDirectoryUpdate {
   }
 
   /**
-   * Returns the reason to show for a conflict copy, which is normally the reason for installing the
-   * version. During a rollback, a file that differs from the rolled-back version is a separate
-   * local edit, so its reason is an ordinary conflict.
+   * Returns the cause to record for a conflict copy (the backup of an overwritten file). Normally
+   * this is the reason why the version is being installed. During a rollback, a file that a user
+   * edited after the failed version was installed gets the cause {@code CONFLICT} instead.
    */
   private Cause conflictCauseFor(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK

@@ -83,8 +83,11 @@ final class PublishableTree {
   }
 
   /**
-   * Copies an entry of the installed version ({@code before}) into the map {@code all}. Also copies
-   * its parent directories if they were deleted or replaced locally.
+   * Adds an entry of the installed version to the tree that will be published. Also adds the
+   * entry's parent directories if they were deleted or replaced locally.
+   *
+   * @param before the entries of the installed version, by path
+   * @param all the entries to publish, by path
    */
   private static void putWithParents(
       TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
@@ -126,8 +129,9 @@ final class PublishableTree {
   }
 
   /**
-   * Returns the paths to report to operators as left out of publishing. A file that keeps changing
-   * is not listed while it equals its published state.
+   * Returns the paths that are left out of publishing, for display to operators. A file that is
+   * left out because it keeps changing is omitted from this list while it equals its published
+   * state.
    */
   List<WithheldPath> withheldPaths() {
     return List.copyOf(withheld);

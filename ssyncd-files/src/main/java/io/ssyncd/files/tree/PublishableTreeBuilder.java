@@ -18,9 +18,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns scans of the live directory into the tree that this member publishes. Decides which
- * changing files to wait for and which to leave unpublished. Used only by the file set's thread,
- * except for {@link #withheld}.
+ * Builds the file tree that this member publishes from scans of the live directory. For each file
+ * that is still changing, it decides whether to wait for the file or to publish without it. Used
+ * only by the file set's thread, except for {@link #withheldPaths}.
  */
 final class PublishableTreeBuilder {
   private final Path root;

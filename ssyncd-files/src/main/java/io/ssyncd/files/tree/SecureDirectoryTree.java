@@ -108,9 +108,9 @@ final class SecureDirectoryTree implements Closeable {
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
     inheritLiveAcl(root.resolve(path), metadataTree.root.resolve(source));
-    // Move the new file out of the staging directory, to a temporary name, before exchanging it
-    // with the live file. Otherwise the old file would end up in the staging directory, and crash
-    // recovery would mistake it for the new one.
+    // An atomic exchange leaves the old live file at the new file's former path. Therefore first
+    // move the new file from the staging directory to a temporary name. Otherwise the old file
+    // would end up in the staging directory, where crash recovery would mistake it for the new one.
     SecureDirectoryStream<Path> metadataStream = metadataTree.levels.getLast().stream();
     metadataTree.openParent(source).move(fileName(source), metadataStream, fileName(OUTGOING));
     String parent = TreeRules.parentPath(path);

@@ -78,8 +78,9 @@ final class StagedTree {
       throws IOException, RefusedException {
     createEmptyStagingDirectory(live);
     boolean stageAllFiles = commandRunner.hasCheckCommand();
-    // Collects the paths of the files that are unchanged from the live directory. Only the check
-    // command needs their staged copies, so they are deleted after it has run.
+    // The paths of the files that are identical in the new version and the live directory. They are
+    // staged only so that the check command sees a complete tree, and are deleted from the staging
+    // directory afterwards.
     Set<String> same = new HashSet<>();
     int written = 0;
     for (TreeEntry entry : next.entries()) {
@@ -242,9 +243,10 @@ final class StagedTree {
   }
 
   /**
-   * Lets the check command see the live directory's excluded files, by creating a symbolic link for
-   * each in the staging directory. The links point into the {@code .ssyncd} subdirectory, on which
-   * the live directory is mounted during the check.
+   * Makes the files that are excluded from replication visible to the check command, which runs on
+   * the staging directory. Each such file gets a symbolic link there. The links point into the
+   * staging directory's {@code .ssyncd} subdirectory, where the live directory is bind-mounted
+   * during the check.
    */
   private void symlinkExcludedFilesForCheckCommand(Set<String> ignored) throws IOException {
     if (ignored.isEmpty()) {

@@ -194,9 +194,10 @@ final class ReceiveBuffer {
   }
 
   /**
-   * Simulates Pound reading past the end of a session key that has no terminating NUL. The bytes
-   * after the key are malloc's header of the next heap block, which holds the backend address. This
-   * method appends that header (the block size and its flag bits), up to its first zero byte.
+   * Returns the session key with the garbage bytes that Pound would read after it when the key has
+   * no terminating NUL. In Pound's memory, the key is followed by the malloc header (block size and
+   * flag bits) of the block that holds the backend address. Pound reads that header up to its first
+   * zero byte.
    */
   private static byte[] appendHeapGarbage(byte[] key, int contentSize) {
     int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;

@@ -15,7 +15,7 @@ final class SessionHash {
   private static final int FNV_OFFSET = 0x811c9dc5;
   private static final int FNV_PRIME = 0x01000193;
 
-  /** The table never shrinks below this many buckets. It starts with half as many in use. */
+  /** The minimum number of allocated buckets. A new hash table uses only half of them. */
   private static final int MIN_BUCKETS = 16;
 
   /** The load factor is a fixed-point number, in units of 1/256 entry per bucket. */

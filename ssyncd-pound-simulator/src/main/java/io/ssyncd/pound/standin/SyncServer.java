@@ -33,8 +33,9 @@ final class SyncServer implements Closeable {
   private static final int READ_BYTES = 1 << 20;
 
   /**
-   * The free buffer space that is required before each socket read. It exceeds the most that one
-   * read can return, so a frame that the client sent in one write is always read in one piece.
+   * The free space that the read buffer must have before each socket read. It is more than the
+   * socket can have queued, so a frame that the client sent in one write is always read in one
+   * piece.
    */
   private static final int MIN_FREE_READ_BYTES = READ_BYTES / 2;
 

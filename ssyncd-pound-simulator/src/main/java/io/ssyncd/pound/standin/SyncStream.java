@@ -63,8 +63,9 @@ final class SyncStream implements SimulatorEventSender {
   }
 
   /**
-   * Enables or disables session events. SYNC_REQUEST enables them, and they are disabled while a
-   * WRITE is handled.
+   * Enables or disables the sending of session events to the client. A SYNC_REQUEST frame from the
+   * client enables sending. Sending is suspended while the simulator handles a WRITE frame, which
+   * stores a session.
    */
   void setSubscribed(boolean value) {
     listening = value;
@@ -135,8 +136,9 @@ final class SyncStream implements SimulatorEventSender {
   }
 
   /**
-   * Writes a length byte followed by the value. As in Pound, an empty value writes nothing at all.
-   * Session keys and backend addresses are never empty.
+   * Writes a length byte followed by the value. For an empty value, even the length byte is
+   * omitted, as in Pound. That case does not arise for session keys and backend addresses, which
+   * are never empty.
    */
   private void putLengthPrefixed(byte[] value) {
     if (value.length > 0) {

@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  * read on another thread could crash the process, because a memory-mapped segment may be unmapped
  * meanwhile.
  *
- * <p>After each read, the cursor peeks at the next entry, so that Atomix's reader is in that
- * entry's segment. {@link ReaderSafeCompaction} needs this to reposition the reader safely during
- * log compaction.
+ * <p>After each read, the cursor peeks at the next entry. That moves Atomix's log reader into the
+ * segment that it will read next. {@link ReaderSafeCompaction} relies on this position when log
+ * compaction deletes old segments.
  */
 final class AtomixLogCursor implements LogCursor {
   /**

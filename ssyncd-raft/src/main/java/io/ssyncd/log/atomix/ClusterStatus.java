@@ -93,8 +93,8 @@ final class ClusterStatus {
     Map<String, LogConfig.MemberAddress> known =
         membership.includesLocalMember() ? membership.memberList().members() : config.members();
     List<LogMember> members = new ArrayList<>();
-    // A member that has not joined yet has no Raft configuration, so it reports every known member
-    // as a voter.
+    // Until this member has joined the cluster, it has no Raft configuration and does not know who
+    // votes. It then reports every known member as a voter.
     boolean votersUnknown = voters.isEmpty();
     known.forEach(
         (name, address) ->

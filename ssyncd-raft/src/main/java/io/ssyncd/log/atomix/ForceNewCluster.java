@@ -57,9 +57,9 @@ final class ForceNewCluster {
       }
       Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
-      // Log replay ignores membership changes at or below the member list's index. Choose an index
-      // that covers all existing changes, so that none of them can overwrite the new single-member
-      // list.
+      // The stored member list has a log index, and log replay ignores membership changes up to
+      // that index. Give the new single-member list the highest known index, so that no old
+      // membership change can overwrite it.
       long index = Math.max(lastLogIndex, Math.max(raft.index(), before.index()));
       TreeMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
       self.put(config.member(), config.self());

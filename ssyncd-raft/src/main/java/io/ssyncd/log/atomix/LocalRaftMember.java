@@ -301,8 +301,8 @@ final class LocalRaftMember {
    * timeout. If this member is itself that leader, returns whether a quorum responded within that
    * time.
    *
-   * <p>Followers reject pre-votes during that time, so a leader change despite recent contact was
-   * not caused by an election timeout.
+   * <p>Followers refuse to support an election while they have such recent contact. If the leader
+   * changes nevertheless, the cause was therefore not an election timeout.
    */
   private boolean hasRecentLeaderContact(String leader) {
     Duration window =

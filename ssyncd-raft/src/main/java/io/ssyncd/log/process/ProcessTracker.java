@@ -70,8 +70,9 @@ public final class ProcessTracker {
   }
 
   /**
-   * Kills every process whose environment has this run's marker variable. Returns true if another
-   * scan is needed, because a process was killed or a process's environment is not readable yet.
+   * Scans all processes once, and kills those that belong to the tracked program. They are
+   * recognised by an inherited environment variable. Returns true if another scan is needed,
+   * because a process was killed or a process's environment is not readable yet.
    */
   private boolean scanAndKill() {
     boolean found = false;

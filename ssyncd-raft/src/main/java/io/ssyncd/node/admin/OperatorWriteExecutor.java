@@ -31,12 +31,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Executes {@code ssyncdctl write}: waits for a read barrier, then writes the selected sinks in
- * order, each after any queued promotion write. Runs one request at a time on a dedicated thread.
+ * Executes {@code ssyncdctl write}, which writes the replicated records to this host's Pound and
+ * kernel. Runs one request at a time on a dedicated thread.
  *
- * <p>On the leader, the write is aborted when the term ends. On a follower, it is not fenced,
- * because it writes only committed records to local sinks; the report notes a leader change during
- * the write.
+ * <p>A request first waits for a read barrier. It then writes the selected destinations in order,
+ * each after any write that a promotion has already queued.
+ *
+ * <p>On the leader, the write is aborted when the term ends. On a follower, the write continues
+ * through a leader change, because it only copies committed records to this host. The report then
+ * mentions the leader change.
  */
 public final class OperatorWriteExecutor {
   private static final Logger log = LoggerFactory.getLogger(OperatorWriteExecutor.class);

@@ -18,9 +18,10 @@ import org.slf4j.LoggerFactory;
  * the timestamps of xt_recent and nftables records, so that a record has the same age on every
  * host.
  *
- * <p>The reference is the last leader that was seen replicating, because each new leader converts
- * all timestamps to its own clock; see {@link TimestampRebase}. The estimate is relative to the
- * local monotonic clock, and stays valid after that leader dies.
+ * <p>Each new leader converts all timestamps to its own clock before it replicates changes; see
+ * {@link TimestampRebase}. This class therefore tracks the last leader that was seen replicating
+ * changes. The estimate is relative to the local monotonic clock, and stays valid after that leader
+ * dies.
  *
  * <p>Timestamps are not corrected if the offset is smaller than the estimate's error or {@link
  * #MIN_CORRECTION}, or after the leader's clock has jumped.
@@ -173,9 +174,10 @@ public final class LeaderClockOffset {
   }
 
   /**
-   * Returns whether a new measurement is less precise than the current estimate and consistent with
-   * it. Ignoring such measurements avoids rewriting kernel entries whenever a busy member's
-   * round-trip time varies.
+   * Returns whether a new clock offset measurement should be ignored, because it agrees with the
+   * current, recent estimate but has a larger error. Otherwise every change in a busy member's
+   * round-trip time would change the offset, and each new offset rewrites the timestamps of the
+   * kernel entries.
    */
   private boolean isWorseEstimate(ClockOffset offset, long now) {
     long maxDifferenceMs = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;

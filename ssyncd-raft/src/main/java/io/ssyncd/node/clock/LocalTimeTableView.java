@@ -65,9 +65,9 @@ public final class LocalTimeTableView implements TableView {
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
-    // Prefer the measured offset to the leader's clock when both this host and the leader are close
-    // to cluster time (the median of all clocks). That offset is more precise, because HostClock
-    // rounds small deviations from cluster time to zero.
+    // If this host's clock has no known error and the leader's clock is close to it, use the
+    // directly measured offset between the two clocks. That offset is more precise, because
+    // HostClock rounds small errors to zero.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
   }
 

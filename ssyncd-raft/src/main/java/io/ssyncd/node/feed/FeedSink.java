@@ -85,8 +85,8 @@ public final class FeedSink {
   }
 
   /**
-   * Returns whether the proxy was restarted and has not received any records yet; see {@link
-   * io.ssyncd.node.SessionSink#isUnwritten}.
+   * Returns whether the proxy has restarted and ssyncd has not yet written any sessions to the new
+   * process.
    */
   boolean isProxyEmptyAfterRestart() {
     return endpoint.testIfOpen(end -> end.sink().isUnwritten());
@@ -105,7 +105,8 @@ public final class FeedSink {
   }
 
   /**
-   * Describes how many records are missing, or returns null unless a write is running or failed.
+   * Describes how many replicated records this host's Pound or kernel may still lack while a new
+   * leader's write is running, or after a write has failed. Returns null at all other times.
    */
   @Nullable String describeMissingRecords(TableView table) {
     if (!health.isPromotionWriteRunningOrLastWriteFailed()) {

@@ -79,9 +79,9 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed local) {
-    // If this follower can forward sessions to the leader, ssyncd keeps writing replicated sessions
-    // to Pound during client traffic. Count only the events that clients cause in that case, so
-    // that these writes are not mistaken for traffic.
+    // Choose the event counter that reflects client traffic. A follower that can forward sessions
+    // to the leader keeps writing to Pound while clients use it, and those writes cause events too.
+    // Such a follower therefore counts only the events that clients cause.
     boolean standby = local.standbyController().canForwardToLeader();
     long events = standby ? local.source().clientChangeCount() : local.source().eventCount();
     TrafficSample before = samples.get(local.feed());

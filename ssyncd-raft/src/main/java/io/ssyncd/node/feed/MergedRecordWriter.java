@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes the records that standbys have forwarded into the leader's Pound or kernel. This happens
- * even while the leader's own changes are not being replicated.
+ * Runs on the leader and writes the records that standbys have forwarded to the leader's own Pound
+ * or kernel. It keeps writing even while the replication of the leader's local changes is paused.
  *
  * <p>One write runs at a time, and is followed by a pause as long as the write took. An instance
  * lasts for one leader term and is confined to the node thread.

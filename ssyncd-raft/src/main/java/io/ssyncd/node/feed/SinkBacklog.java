@@ -8,9 +8,10 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates how many replicated records a sink lacks, and how long writing them would take. It
- * counts changes instead of comparing tables, so its cost does not depend on the table's size.
- * Thread-safe; times are those of {@link System#nanoTime}.
+ * Estimates how many replicated records have not yet been written to a local Pound or kernel table,
+ * and how long writing them would take. The estimate counts changes instead of comparing tables, so
+ * its cost does not depend on the table's size. Thread-safe; times come from {@link
+ * System#nanoTime}.
  */
 final class SinkBacklog {
 
@@ -23,9 +24,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * The number of written records that count as one sample in the estimate of the write time per
-   * record. Smaller writes are dominated by fixed costs, so they are ignored unless they were
-   * faster than the current estimate.
+   * A write contributes one sample to the estimated write time per record for each this many
+   * records. A smaller write is dominated by fixed costs, so it is ignored unless it was faster per
+   * record than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -36,15 +37,16 @@ final class SinkBacklog {
   private static final int SAMPLES = 5;
 
   /**
-   * If writing the pending records would take more than this multiple of the allowed failover
-   * delay, the backlog is reported without a grace period.
+   * A backlog of unwritten records is reported immediately if writing it would take more than this
+   * many times the allowed failover delay. Smaller backlogs are reported only after {@link
+   * #GRACE_PERIOD}.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
-   * If writing the pending records would take only slightly longer than the allowed failover delay,
-   * the backlog is reported only after it has lasted this long. One slow write therefore raises no
-   * alarm.
+   * How long a backlog of unwritten records must persist before it is reported, so that one slow
+   * write raises no alarm. This applies only if writing the backlog would exceed the allowed
+   * failover delay slightly.
    */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -92,7 +94,9 @@ final class SinkBacklog {
     Arrays.fill(samples, recordNanos);
   }
 
-  /** Counts records that the log added or changed. */
+  /**
+   * Increases the backlog by the number of records that applied log entries have added or changed.
+   */
   synchronized void addChanges(long records) {
     changes += records;
   }

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class SinkHealth {
   /**
-   * How often the replicated state is scanned to check whether the records that a write failed to
-   * restore still exist.
+   * After a write has failed to restore some records, ssyncd checks at this interval whether those
+   * records are still in the replicated state.
    */
   private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -173,9 +173,10 @@ public final class SinkHealth {
   }
 
   /**
-   * Stores the error of a write that ended early, but does not set the sink's state to FAILED. If
-   * the write was a new leader's initial write, other writes may change the sink's state again from
-   * now on, because the retry may not come soon.
+   * Stores the error of an aborted write without setting the state to FAILED.
+   *
+   * <p>A new leader's initial write prevents other writes from changing the state. If that write
+   * was aborted, this method lifts the restriction, because its retry may not come soon.
    */
   synchronized void onWriteAborted(Object writeToken, String error) {
     lastError = error;
@@ -273,8 +274,9 @@ public final class SinkHealth {
   }
 
   /**
-   * Describes the records that the last write could not restore for a host-specific reason, or
-   * returns null. Ignores a full kernel table, which the endpoint reports separately.
+   * Describes the records that the last write could not restore on this host, or returns null if
+   * there are none. Records that did not fit into a full kernel table are left out, because that
+   * problem is reported separately.
    */
   synchronized @Nullable String describeRejectedRecords() {
     if (state != SinkState.PARTIAL) {

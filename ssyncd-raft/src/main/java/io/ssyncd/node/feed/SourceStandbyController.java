@@ -12,12 +12,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a source runs in standby mode, in which the records that local clients create are
- * forwarded to the leader.
+ * Decides when this host collects the records that its clients create and forwards them to the
+ * leader (standby mode).
  *
- * <p>A proxy pushes its changes as events, so its source is in standby mode whenever it is not
- * ingesting for this member as the leader. Kernel sources must poll, so they are in standby mode
- * only while this host holds the VIP, and briefly after the host held the VIP or ingested.
+ * <p>A proxy pushes its changes as events. It is therefore in standby mode at all times, except
+ * while this member replicates the proxy's changes as the leader.
+ *
+ * <p>Kernel tables must be polled. They are therefore in standby mode only while this host holds
+ * the VIP, and briefly after it has lost the VIP or stopped replicating as the leader.
  *
  * <p>Only the node thread changes the mode.
  */

@@ -45,8 +45,9 @@ final class StandbyFeedSync {
   private long writtenChangeCount;
 
   /**
-   * When Pound or the kernel was found to need all its records written, either at startup or after
-   * losing them. Null once that write has finished.
+   * The time since which Pound or the kernel has been waiting for a write of all records. Such a
+   * write is needed at startup and after Pound or the kernel has lost its records. Null once the
+   * write has finished.
    */
   private @Nullable Long initialSyncSinceNanos = System.nanoTime();
 

@@ -39,8 +39,9 @@ import org.jspecify.annotations.Nullable;
  * to write after a failover. Each write is incremental and verified. Writes are limited by the
  * configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
- * <p>A proxy may drop the events of its clients during a write. A proxy with client traffic is
- * therefore written only if its source can recover those events; see {@link WriteOrder#ofServing}.
+ * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
+ * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
+ * {@link WriteOrder#ofServing}.
  *
  * <p>Confined to the node thread, except for {@link #stopUnlessFollower}, the status getters and
  * the {@link TableListener} methods. The listener methods must receive every log entry.

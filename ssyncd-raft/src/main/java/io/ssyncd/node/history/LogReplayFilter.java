@@ -29,7 +29,10 @@ final class LogReplayFilter {
     this.firstLogIndex = firstLogIndex;
   }
 
-  /** Returns whether a batch took effect, and advances the expected sequence number if so. */
+  /**
+   * Returns whether the state machine applied this batch, which requires that it is the current
+   * leader's next batch in sequence. If so, advances the expected sequence number.
+   */
   boolean accept(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
       return adoptEpochOfFirstBatch(batch);
@@ -45,11 +48,12 @@ final class LogReplayFilter {
   }
 
   /**
-   * Checks whether the first batches of a compacted log were wrongly assumed to be valid. They came
-   * from a deposed leader if this batch belongs to a newer epoch (leadership period) that began
-   * before the log's first index.
+   * Corrects a wrong guess about which leader was in office at the start of a compacted log. This
+   * class initially assumes that the first batch came from that leader. The guess was wrong if the
+   * given batch belongs to a newer leadership period (epoch) that also began before the log's first
+   * index.
    *
-   * @return true if so; the epoch inferred from those first batches is then discarded
+   * @return true if the guess was wrong and has been discarded
    */
   boolean discardAssumedEpochIfStale(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;

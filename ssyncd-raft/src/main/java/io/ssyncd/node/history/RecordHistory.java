@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param older the number of earlier changes that are in the log but not listed
  * @param origin the change that assigned the session's current backend or created the entry; null
  *     if the log does not contain it
- * @param certain whether {@code origin} is definitely that change; false if it may only repeat a
- *     value from before the start of the log
+ * @param certain whether {@code origin} is known to be correct; false if the real origin may lie in
+ *     the compacted part of the log
  */
 public record RecordHistory(
     SessionKey key,

@@ -258,8 +258,8 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Closes the queue and passes its uncommitted records to the callback. Called when the term ends
-   * or replication is stopped.
+   * Closes the queue and passes its uncommitted records to the handler from {@link
+   * #setUncommittedRecordHandler}. Called when the term ends or replication is stopped.
    */
   void close() {
     synchronized (pending) {
@@ -273,8 +273,9 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Passes the queued and in-flight records to the callback for uncommitted records. Skips
-   * in-flight records that a queued change or clear supersedes.
+   * Passes all records that may be uncommitted, both queued and already proposed, to the handler
+   * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
+   * replaced or deleted it.
    */
   private void passUncommittedRecordsToHandler() {
     Stream.concat(

@@ -17,11 +17,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a planned handover should start. Thread-safe.
+ * Decides whether a planned leadership transfer should start. Thread-safe.
  *
- * @param own this member's readiness, which is newer than its published status message
+ * @param own supplies this member's current failover readiness, which may be newer than the
+ *     readiness that it last published
  * @param hasClients whether clients are known to use this host now
- * @param vipFollowsLeader whether the handover would move clients to the target
+ * @param vipFollowsLeader whether the VIP moves with leadership, so that the transfer would also
+ *     move the clients
  */
 public record HandoverPrecheck(
     String self,
@@ -57,8 +59,8 @@ public record HandoverPrecheck(
     MemberReadiness leaderReadiness = readinessAsHandoverTarget(leader.get());
     boolean targetHasClients =
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
-    // Refuse a target that is less ready than the leader, unless the target already receives the
-    // client traffic and the VIP does not follow the leader.
+    // Refuse a target that is less ready than the leader. Make an exception if the target already
+    // receives the client traffic and the VIP is not configured to follow the leader.
     if (Ranking.isTargetWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
@@ -84,10 +86,15 @@ public record HandoverPrecheck(
   }
 
   /**
-   * Returns a member's readiness for the handover decision, which depends on whether a stopped
-   * proxy counts as a fault. If the VIP follows the leader, a stopped proxy is always a fault.
-   * Otherwise the member's own report decides. A member that runs ssyncd 1.0.0 does not report
-   * this, so its proxy is assumed to start when that member becomes leader.
+   * Returns a member's readiness, adjusted for whether a stopped proxy counts as a fault in a
+   * planned handover:
+   *
+   * <ul>
+   *   <li>If the VIP follows the leader, a stopped proxy is always a fault.
+   *   <li>Otherwise it is a fault unless the member reports that the proxy is stopped on purpose.
+   *       ssyncd 1.0.0 cannot report that, so such a member's proxy is assumed to start when the
+   *       member becomes leader.
+   * </ul>
    */
   private MemberReadiness readinessAsHandoverTarget(MemberInfo known) {
     MemberReadiness readiness =

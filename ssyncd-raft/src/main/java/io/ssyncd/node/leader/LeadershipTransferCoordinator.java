@@ -42,7 +42,10 @@ public final class LeadershipTransferCoordinator {
    */
   private static final Duration INITIAL_RETRY_DELAY = Duration.ofMillis(250);
 
-  /** For this long after startup, a disconnected Pound may simply not have been contacted yet. */
+  /**
+   * For this long after startup, a missing connection to Pound does not indicate a fault, because
+   * ssyncd may still be connecting.
+   */
   private static final Duration STARTUP_GRACE_PERIOD = Duration.ofSeconds(3);
 
   private final NodeTuning tuning;
@@ -207,10 +210,11 @@ public final class LeadershipTransferCoordinator {
   }
 
   /**
-   * Transfers leadership to the VIP holder after the hold-down time.
+   * Transfers leadership to the member that holds the VIP, once that member has held it for the
+   * hold-down time.
    *
-   * @param leadsWithoutVip whether this member leads and has finished its writes, but does not hold
-   *     the VIP
+   * @param leadsWithoutVip whether this member is the leader and has finished restoring the records
+   *     to Pound and the kernel, but does not hold the VIP
    */
   public void handOverToVipHolder(boolean leadsWithoutVip, MemberReadiness readiness) {
     if (!leadsWithoutVip) {

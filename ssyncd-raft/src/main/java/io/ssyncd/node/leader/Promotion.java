@@ -47,8 +47,8 @@ public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
 
   /**
-   * If the previous epoch (leadership period) lasted at least this long, the delay before a
-   * restarted promotion returns to its initial value.
+   * A promotion that must be restarted is delayed by a growing backoff. The backoff is reset if the
+   * previous leadership period (epoch) lasted at least this long.
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
@@ -101,8 +101,8 @@ public final class Promotion {
   }
 
   /**
-   * Returns the sources and sinks of the current term, or null unless the state is WRITING,
-   * VERIFIED or INGESTING.
+   * Returns the object that replicates this host's farms and kernel tables in the current leader
+   * term. Returns null if the promotion state is not WRITING, VERIFIED or INGESTING.
    */
   public @Nullable LeaderFeeds feeds() {
     return feeds;
@@ -310,7 +310,8 @@ public final class Promotion {
   }
 
   /**
-   * Moves from DRAINING to FOLLOWER once all writes have stopped and no new promotion will start.
+   * Changes the state from DRAINING (stepping down) to FOLLOWER, provided that the former leader's
+   * writes have stopped and no new promotion is about to start.
    */
   private void finishSteppingDown() {
     if (leaderTerm == null

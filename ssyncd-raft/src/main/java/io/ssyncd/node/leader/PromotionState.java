@@ -25,8 +25,9 @@ public final class PromotionState {
    * @param since when that state was entered
    * @param leads whether this member is the Raft leader
    * @param electedNanos the {@link System#nanoTime} of the election
-   * @param verified whether all sinks were written in this term; stays true until the term ends
-   * @param epoch the leader's epoch; 0 until its OPEN entry is applied
+   * @param verified whether the records were restored to all proxies and kernel tables in this
+   *     term; stays true until the term ends
+   * @param epoch the log index of this leader's first entry (OPEN); 0 until that entry is applied
    */
   public record View(
       NodeState state,
@@ -43,7 +44,8 @@ public final class PromotionState {
   }
 
   /**
-   * @param onChange called on the node thread whenever a new {@link View} is published
+   * @param onChange called on the node thread each time a new snapshot of the promotion state is
+   *     published
    */
   PromotionState(Runnable onChange) {
     this.onChange = onChange;

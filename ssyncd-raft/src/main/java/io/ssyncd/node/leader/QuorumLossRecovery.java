@@ -35,8 +35,9 @@ import org.slf4j.LoggerFactory;
  * that after a failed write or a Pound restart.
  *
  * <p>When the quorum returns and the balancer still holds the VIP, it requests leadership to
- * replicate the sessions created meanwhile. In a conflict, the newer record wins. Until then, no
- * other member reports itself as ready.
+ * replicate the sessions created meanwhile. Until those sessions are replicated, no other member
+ * reports itself as ready. If a session also exists in the replicated state, the newer version
+ * wins.
  *
  * <p>A member that holds the VIP while the cluster has no records also requests leadership. See
  * docs/internals/design/leadership.md. Confined to the node thread, except for the getters.
@@ -241,8 +242,8 @@ public final class QuorumLossRecovery {
 
   private void markServingWithoutQuorum() {
     servedWithoutQuorum = true;
-    // Sessions created without a quorum must always be replicated. If servedBeforeCluster stayed
-    // true, this member would stop requesting leadership as soon as the cluster held any records.
+    // Clear this flag, because it would make this member stop requesting leadership as soon as the
+    // cluster holds any records. Sessions created without a quorum must be replicated even then.
     servedBeforeCluster = false;
     warning =
         WarningCatalogue.SERVED_ALONE.createWarning(
@@ -326,7 +327,8 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Writes only the sinks that need a write, because each write makes a serving Pound dump all its
+   * Restores the local replica only to the proxies and kernel tables that are out of date. Needless
+   * writes are expensive, because each write makes a Pound that serves clients send all its
    * sessions.
    */
   private void writeOutdatedSinks() {

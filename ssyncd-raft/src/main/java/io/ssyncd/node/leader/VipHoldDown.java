@@ -6,9 +6,11 @@ import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Debounces VIP moves before leadership follows them. Normally the VIP must stay for a short settle
- * time, which hides keepalived's brief double masters. A VIP that returns soon after it left must
- * stay for the hold-down time, so that a flapping VIP moves leadership only once.
+ * Decides how long the VIP must stay on this host before leadership follows it.
+ *
+ * <p>Normally a short settle time is enough to ignore the moments in which two keepalived instances
+ * are both MASTER. A VIP that returns soon after it left must stay for the longer hold-down time,
+ * so that a flapping VIP moves leadership only once.
  *
  * <p>Times come from {@link System#nanoTime}. Not thread-safe.
  */

@@ -25,8 +25,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class VipHolderHandover {
   /**
-   * How long after its election a new leader waits for the member that holds the VIP to respond.
-   * This comes on top of the election, which takes at least 0.4 s by default.
+   * How long a newly elected leader waits for a response from the member that holds the VIP, in
+   * order to hand leadership to that member. The wait starts after the election, which itself takes
+   * at least 0.4 s by default.
    */
   static final Duration WINDOW = Duration.ofMillis(1500);
 

@@ -372,9 +372,7 @@ public final class NodeComponents {
     this.dispatcher = new NodeEventDispatcher(this);
   }
 
-  /**
-   * Applies a reloaded configuration; see {@link io.ssyncd.node.SyncNode#exchange}. Thread-safe.
-   */
+  /** Applies a reloaded configuration to the running components. Thread-safe. */
   public void reconfigure(
       NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
     configuredMembership = next.log();

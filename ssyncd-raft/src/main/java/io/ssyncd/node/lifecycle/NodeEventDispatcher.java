@@ -98,8 +98,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Handles a Raft role change. Called on the log's thread; aborts fenced writes immediately and
-   * leaves the rest to the node thread.
+   * Handles a Raft role change. Called on the Raft log's thread. Writes to Pound and the kernel
+   * that the new role does not permit are aborted immediately, and all other work is passed to the
+   * node thread.
    */
   public void onRoleChanged(Role role, long term) {
     components.promotion.abortWritesIfDeposed(role, term);

@@ -25,8 +25,9 @@ public final class NodeShutdown {
   private static final Duration POLL = Duration.ofMillis(20);
 
   /**
-   * The longest time that shutdown waits for another member to take the VIP. The limit keeps a long
-   * promotion.deadline well below systemd's default stop timeout of 90 s.
+   * The longest time that shutdown waits for another member to take the VIP. With this limit,
+   * shutdown ends well within systemd's default stop timeout of 90 s even if the setting
+   * promotion.deadline is long.
    */
   private static final Duration MAX_HANDOVER_WAIT = Duration.ofSeconds(30);
 

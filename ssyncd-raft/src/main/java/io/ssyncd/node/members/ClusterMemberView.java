@@ -46,8 +46,9 @@ public final class ClusterMemberView {
   private static final int SAMPLES = 128;
 
   /**
-   * How long a former leader is suspected of having crashed, although it appears reachable. A
-   * crashed leader appears reachable for 1.5 s, which is longer than an election takes.
+   * For this long after it lost leadership, a former leader is suspected of having crashed even if
+   * it appears reachable. A crash takes 1.5 s to detect, so a new leader can be elected while the
+   * crashed one still appears reachable.
    */
   private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
 
@@ -245,12 +246,12 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Determines whether this host needs an {@linkplain io.ssyncd.node.Endpoint#optionalParts
-   * optional setup feature}, such as a source NAT rule, because its peers have it. This host needs
-   * the feature if the leader has it, or if all other reachable balancers have it. For example, a
-   * leader does not need a feature that only one of its two standbys has.
+   * Determines whether this host is expected to have an {@linkplain
+   * io.ssyncd.node.Endpoint#optionalParts optional setup feature}, such as a source NAT rule. The
+   * feature is expected if another member is the leader and has it, or if all other reachable
+   * balancers have it.
    *
-   * @return a peer that has the feature, or empty if this host does not need the feature
+   * @return a member that has the feature, or empty if this host is not expected to have it
    */
   public Optional<String> findPeerWithFeatureThisHostNeeds(String part) {
     List<MemberInfo> others =

@@ -73,9 +73,9 @@ public final class DigestChecker {
       return null;
     }
     TableMark newest = marks.get(marks.size() - 1);
-    // Add the digests of the individual farms, tables and maps if they are available. They are kept
-    // only for the latest log entry that requested a digest. They are missing if that entry came
-    // from a snapshot, or if a newer such entry has just been applied.
+    // Add the digests of the individual farms, tables and maps, if they were computed at the same
+    // log index as the overall digest. They are missing if the overall digest was loaded from a
+    // snapshot, or if a newer digest has just replaced them.
     SortedMap<Scope, MarkedScopes.Marked> scopes =
         table
             .marked()

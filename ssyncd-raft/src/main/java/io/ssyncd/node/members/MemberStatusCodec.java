@@ -63,8 +63,8 @@ public final class MemberStatusCodec {
   private static final int RELEASE = 17;
 
   /**
-   * The maximum number of bytes in a status message for the digests of each farm's, table's and
-   * map's records. The limit leaves space for the digests of the farms' configurations.
+   * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
+   * one status message. The limit leaves space for the configuration digests in the same message.
    */
   private static final int MAX_SCOPE_BYTES = 3 * 1024;
 

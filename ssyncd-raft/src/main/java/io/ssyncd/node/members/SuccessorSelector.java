@@ -66,8 +66,9 @@ public final class SuccessorSelector {
   }
 
   /**
-   * Returns the best target for an automatic handover among those with acceptable readiness. The
-   * target must be caught up with the log, and must hold the VIP unless the VIP follows the leader.
+   * Returns the best target for an automatic handover among the members whose readiness passes the
+   * given test. The target must be caught up with the log. If the VIP is not configured to follow
+   * the leader, the target must also hold the VIP already.
    */
   public Optional<String> findBestSuccessorMatching(
       Predicate<MemberReadiness> acceptable, LogStatus status) {

@@ -33,8 +33,8 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   public static final int LABELS = 1;
 
   /**
-   * How long after startup the status output waits before it lists a member that has sent no status
-   * message as blocking an upgrade.
+   * For this long after startup, a member that has sent no status message is not yet reported as
+   * blocking an upgrade.
    */
   public static final Duration UNREACHABLE_GRACE_PERIOD = Duration.ofMinutes(5);
 

@@ -84,9 +84,10 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
   }
 
   /**
-   * Selects the newly collected records to forward to the leader. A record qualifies if a client
-   * used it while this host held the VIP. Records that are no newer than the replicated version, or
-   * that have waited too long, are discarded.
+   * Decides which locally observed records are forwarded to the leader, and moves them to the send
+   * queue. A record qualifies if a client used it while this host held the VIP. A record is
+   * discarded if it is no newer than the replicated version, or has not qualified within {@link
+   * #VIP_DETECTION_TIMEOUT}.
    *
    * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
    *     the VIP or the VIP's location is unknown
@@ -94,9 +95,10 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    */
   boolean moveEligibleRecordsToPending(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
-    // Always forward xt_recent and nftables records. NAT rules keep serving clients with a stale
-    // ARP entry after the VIP has left, so these records belong to real clients. Polling of the
-    // kernel tables stops soon after the VIP has left, which ends this forwarding.
+    // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
+    // entry still reach this host's NAT rules, so these records belong to real clients. This
+    // forwarding ends soon, because the kernel tables are polled only briefly after the VIP has
+    // left.
     boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();

@@ -43,8 +43,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
 
   /**
-   * How often forwarding is retried while records are waiting, either for this host to detect that
-   * it holds the VIP or for a leader to be elected.
+   * The retry interval for records that cannot be forwarded yet, because this host has not detected
+   * the VIP's arrival or no leader has been elected.
    */
   private static final Duration RECHECK = Duration.ofMillis(20);
 

@@ -13,27 +13,31 @@ import java.util.function.Predicate;
  * Decides when a leader that is not ready transfers leadership to a better-prepared member. Not
  * thread-safe; times come from {@link System#nanoTime}.
  *
- * <p>Two rules prevent endless handovers. First, each handover goes to a strictly better member
- * ({@link Ranking#isBetter}). Second, a problem that disappeared after stepping down {@value
- * #MAX_FUTILE_HANDOVERS} times in a row is assumed to be caused by leadership itself, so that any
- * successor would have it too. For the affected resource, the member then uses the readiness that
- * it had as a follower.
+ * <p>Two rules prevent endless handovers:
+ *
+ * <ul>
+ *   <li>Each handover goes to a strictly better member; see {@link Ranking#isBetter}.
+ *   <li>A problem may be caused by leadership itself, so that any successor would have it too. This
+ *       member assumes so once the problem has disappeared after {@value #MAX_FUTILE_HANDOVERS}
+ *       handovers in a row. It then ignores the problem, and rates the affected farm or other
+ *       resource as it did while it was a follower.
+ * </ul>
  */
 public final class HandoverPolicy {
 
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The longest pause between two handovers.
+   * The upper limit of the growing pause between two handovers.
    *
-   * <p>A member that has led for this long also resets its counts of problems that appeared only
-   * while it was the leader. The count of a problem that is currently present is kept.
+   * <p>Also the time after which a leader counts as stable. A stable leader forgets how often its
+   * past problems disappeared after a handover, except for problems that it has now.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 
   /**
-   * A member counts the handovers after which its own problem disappeared, which suggests that
-   * leading causes the problem. The counts are discarded after this long as a follower.
+   * After this long as a follower, a member forgets how often its problems disappeared when it
+   * stepped down. That count is used to recognise problems that leadership itself causes.
    */
   private static final Duration FUTILE_COUNT_EXPIRY = Duration.ofMinutes(10);
 
@@ -45,14 +49,14 @@ public final class HandoverPolicy {
   private final Map<String, Problem> problems = new HashMap<>();
 
   /**
-   * For each resource, how often in a row its problem disappeared or became less severe after this
-   * member stepped down.
+   * For each farm or other resource, the number of consecutive handovers after which this member's
+   * problem with that resource disappeared or became less severe.
    */
   private final Map<String, FutileHandoverCount> futile = new HashMap<>();
 
   /**
-   * This member's problems at the last handover, kept until it is known whether stepping down
-   * resolved them.
+   * The readiness problems that this member had when it last handed leadership over. They are kept
+   * to check afterwards whether stepping down resolved them.
    */
   private final Map<String, Problem> atHandover = new HashMap<>();
 
@@ -85,8 +89,8 @@ public final class HandoverPolicy {
    * @param holdDown how long a problem must last before a handover. The delay gives the other
    *     members time to report the same problem, and a proxy's worker time to restart.
    * @param firstPause the pause after the first handover; it doubles up to {@link #STABLE}
-   * @param vipFollowsLeader whether the VIP follows the leader. If not, a handover helps no client,
-   *     so the leader hands over only if its proxy sends no session events.
+   * @param vipFollowsLeader whether the VIP follows the leader. If false, clients stay on their
+   *     host after a handover, so the leader hands over only if its proxy sends no session events.
    */
   public HandoverPolicy(
       Duration holdDown, Duration firstPause, boolean vipFollowsLeader, long nowNanos) {
@@ -179,10 +183,14 @@ public final class HandoverPolicy {
   }
 
   /**
-   * Returns whether the candidate is strictly better than this member, and is less affected by a
-   * problem that justifies a handover. Limitations that were configured on purpose count against
-   * the candidate too. For example, a leader that is still restoring sessions to its proxy does not
-   * hand over to a standby whose proxy is configured to receive sessions only on promotion.
+   * Returns whether the candidate is strictly better than this member, and is less affected by at
+   * least one problem that justifies a handover.
+   *
+   * <p>The candidate's intentional limitations count as problems here. For example, a standby that
+   * is configured to restore sessions only on promotion is no better than a leader that is still
+   * restoring them.
+   *
+   * @param eligible selects the resources, such as farms, whose problems are considered
    */
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> eligible) {
     return Ranking.isBetter(candidate, own)

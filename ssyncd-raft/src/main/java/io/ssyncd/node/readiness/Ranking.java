@@ -28,9 +28,12 @@ public final class Ranking {
       Set.of(MemberReadiness.VIP, MemberReadiness.DAEMON, MemberReadiness.MAINTENANCE);
 
   /**
-   * A total order of members in which the better successor is greater. The order is consistent with
-   * {@link #isBetter}. It compares the numbers of outages, then of session losses, then of write
-   * backlogs, and breaks ties by deliberate limitations and the estimated time to catch up.
+   * Orders members by their suitability as the next leader; the better member is greater. The order
+   * is total and consistent with {@link #isBetter}.
+   *
+   * <p>It first counts each member's resources with an outage, then those that would lose sessions,
+   * then those with unwritten records. Ties are broken by intentionally configured limitations and
+   * by the estimated time to catch up.
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(
@@ -90,9 +93,9 @@ public final class Ranking {
   }
 
   /**
-   * Returns whether a planned handover would make service worse: the target has an outage or would
-   * lose sessions where the leader does not, and the handover would not fix a more severe problem
-   * of the leader.
+   * Returns whether a planned handover would make service worse. That is the case if the target has
+   * an outage or a session loss that the leader does not have, unless the handover would also fix a
+   * more severe problem of the leader.
    */
   public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {

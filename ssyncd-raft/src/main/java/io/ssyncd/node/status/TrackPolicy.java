@@ -11,10 +11,12 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the track file value that keepalived adds to this host's VRRP priority. A leader that has
- * restored all records to Pound and the kernel gets the highest value (ready). A member without a
- * quorum gets a reduced value (degraded) once it has restored its local replica, because no other
- * member could serve better. Confined to the node thread.
+ * Chooses the track file value that keepalived adds to this host's VRRP priority. Confined to the
+ * node thread.
+ *
+ * <p>A leader that has restored all records to Pound and the kernel gets the highest value (ready).
+ * A member without a quorum gets a lower value (degraded) once it has restored its local replica.
+ * That value still lets it hold the VIP, because no other member could serve better.
  */
 public final class TrackPolicy {
   private final String self;
@@ -140,8 +142,9 @@ public final class TrackPolicy {
               ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
-    // Do not lower the value further if the setting promotion.gate is strict. That setting keeps
-    // keepalived on all followers in FAULT state, so no follower could take the VIP anyway.
+    // If the setting promotion.gate is strict, skip the penalties below for being less ready than
+    // another member. That setting keeps keepalived on all followers in FAULT state, so no follower
+    // could take the VIP anyway.
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }

@@ -181,9 +181,9 @@ public final class TrackUpdater {
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
     now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
     if (now.value() == TrackFile.READY) {
-      // The value READY (100) promises that no records are missing on this host, so check whether
-      // the last writes had records rejected. The readiness checks above miss rejections by a full
-      // kernel table, or by a plug-in that has no readiness check.
+      // Keep the track value READY (100) only if the last writes to Pound and the kernel left no
+      // records missing. This needs its own check, because the member's readiness does not cover a
+      // full kernel table, or a plug-in that reports no readiness.
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
@@ -264,9 +264,9 @@ public final class TrackUpdater {
   }
 
   /**
-   * Returns whether this host has a VRRP priority high enough to keep the VIP, and is not known to
-   * lack the VIP. The result can also be true during an election, whereas {@link
-   * #isKeepingVipForSuccessor} covers only a former leader that waits for its successor.
+   * Returns whether this host may still be keeping the VIP. That is the case if its track file
+   * value is high enough to keep the VIP, and the VIP is not known to be elsewhere. Unlike {@link
+   * #isKeepingVipForSuccessor}, this can also be true during an election.
    */
   public boolean mayHoldVipWithHighPriority() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
@@ -299,8 +299,9 @@ public final class TrackUpdater {
   }
 
   /**
-   * Describes which other member may be serving clients whose sessions are not replicated. Returns
-   * null if there is none, the cluster has records, or this host serves the clients.
+   * Explains why another member may be serving clients while the cluster has no records yet.
+   * Returns null if the cluster has records, if this host may be serving the clients itself, or if
+   * no other member can be serving them.
    */
   private @Nullable String describePossibleServingMember() {
     boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();

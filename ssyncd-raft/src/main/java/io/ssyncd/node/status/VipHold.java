@@ -12,10 +12,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class VipHold {
   /**
-   * How long a newly promoted leader may take to preempt the current VIP holder. keepalived needs
-   * 0.7 s with {@code advert_int 0.2}. With slower advertisements or {@code nopreempt}, the VIP
-   * moves only when the former leader stops holding it. The new leader already has the highest
-   * priority by then.
+   * How long a former leader waits for its promoted successor to preempt the VIP. keepalived needs
+   * 0.7 s for that with {@code advert_int 0.2}.
+   *
+   * <p>With slower advertisements or {@code nopreempt}, the VIP moves only when the former leader
+   * gives it up after this timeout. The successor already has the highest VRRP priority by then.
    */
   static final Duration PREEMPTION_TIMEOUT = Duration.ofMillis(1500);
 
@@ -44,8 +45,8 @@ final class VipHold {
   }
 
   /**
-   * Records that this member's own state entitles it to the VIP, so that it may keep the VIP
-   * briefly after stepping down.
+   * Records that this member currently qualifies for the VIP with a high VRRP priority. Only such a
+   * member may keep the VIP briefly after it stops being the leader.
    */
   void allowKeepingVipAfterStepDown() {
     served = true;

@@ -10,9 +10,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file by which {@code deploy/keepalived/ssyncd-alive} detects a hung daemon. It holds the
- * host's uptime at the last heartbeat, in hundredths of a second, so a step of the wall clock
- * cannot age it. The check passes if the file is missing. Used only on the track file's thread.
+ * A file that ssyncd rewrites regularly, so that keepalived's check script {@code
+ * deploy/keepalived/ssyncd-alive} can detect a hung daemon. The script reports no problem if the
+ * file is missing.
+ *
+ * <p>The file holds the host's uptime at the last heartbeat, in hundredths of a second. Unlike the
+ * wall clock, uptime cannot jump and make a heartbeat look old.
+ *
+ * <p>Only the thread that writes keepalived's track file uses this class.
  */
 public final class HeartbeatFile {
   private static final Path UPTIME = Path.of("/proc/uptime");
@@ -41,7 +46,10 @@ public final class HeartbeatFile {
                 new HeartbeatFile(neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
   }
 
-  /** Records a heartbeat. If that fails, removes the file, which would otherwise report a hang. */
+  /**
+   * Writes a new heartbeat to the file. If the write fails, deletes the file, because keepalived's
+   * check script would mistake the old heartbeat for a hung daemon.
+   */
   public void renew() {
     if (closed) {
       return;

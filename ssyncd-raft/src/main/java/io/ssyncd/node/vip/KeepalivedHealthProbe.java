@@ -30,8 +30,9 @@ final class KeepalivedHealthProbe {
   private volatile @Nullable String obstacle;
 
   /**
-   * @param expectsKeepalived whether the configuration shows that keepalived runs in this network
-   *     namespace; otherwise it is expected only after it was seen once
+   * @param expectsKeepalived true if the configuration implies that keepalived runs on this host
+   *     (in this network namespace); if false, a missing keepalived counts as a problem only after
+   *     the probe has once seen keepalived running
    */
   KeepalivedHealthProbe(
       VipWatch.HostNetworkState host, List<InetAddress> addresses, boolean expectsKeepalived) {

@@ -124,7 +124,10 @@ public final class TrackFile {
     }
   }
 
-  /** Writes the value that applies after the daemon has exited, and ignores later writes. */
+  /**
+   * Writes the track file one last time, with the VRRP priority adjustment that should apply once
+   * ssyncd has exited. Later writes are ignored.
+   */
   public synchronized void close() {
     writeValueOrWarn(valueAfterExit.getAsInt());
     closed = true;
@@ -150,10 +153,10 @@ public final class TrackFile {
       NumberFile.replace(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
-        // The track file was deleted after a failed write and has just been re-created. That does
-        // not prove that a full disk has recovered, because the new file may have reused the
-        // deleted file's block. Replacing the file needs a second block, so write again before
-        // clearing the warning.
+        // Write the file a second time before clearing the warning about a failed write. The first
+        // write only re-created the deleted file, which can succeed even on a full disk by reusing
+        // the freed block. Replacing an existing file needs a second block, so success shows that
+        // the disk has free space again.
         NumberFile.replace(file, value);
       }
       warning = null;

@@ -4,10 +4,12 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects problems that keep the VIP off this host whatever ssyncd writes to the track file, such
- * as a stopped keepalived. A problem is reported only after it has persisted for a while, so that a
- * keepalived reload or a busy keepalived does not cause a leadership transfer. Use only on the
- * node's event loop thread.
+ * Detects problems, such as a stopped keepalived, that prevent this host from getting the VIP
+ * regardless of its VRRP priority.
+ *
+ * <p>A problem is reported only after it has persisted for a while, so that a keepalived reload or
+ * a busy keepalived does not cause a leadership transfer. Use this class only on the node's event
+ * loop thread.
  */
 final class VipBlockerDetector {
   static final String NOT_RUNNING = "keepalived is not running";
@@ -29,9 +31,10 @@ final class VipBlockerDetector {
   static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
 
   /**
-   * How long ssyncd assumes that a keepalived check is still failing after the VRRP priority
-   * dropped to 1. ssyncd reacts to that drop by writing -50 to the track file. If the base priority
-   * is 51 or less, the -50 alone keeps the priority at 1, so ssyncd cannot see the check recover.
+   * How long a failed keepalived check is assumed to keep failing after it has lowered the VRRP
+   * priority to 1. A timeout is needed because the recovery may be invisible. ssyncd reacts to the
+   * failure by subtracting 50 from the priority. With a base priority of 51 or less, the priority
+   * then stays at 1 even after the check recovers.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 

@@ -78,9 +78,9 @@ public final class WarningGroups {
       return null;
     }
     if (entry == WarningCatalogue.MEMBER_UNREACHABLE) {
-      // A member that listens only on the loopback address cannot reach its peers. That cause names
-      // the local member, while the "unreachable" warning names the peer. Match the two warnings
-      // without comparing member names.
+      // A peer may be unreachable because this member listens only on the loopback address. Treat
+      // any loopback warning as the cause. Do not compare member names here, because the loopback
+      // warning names this member and the "unreachable" warning names the peer.
       return all.stream()
           .filter(WarningCatalogue.BOUND_TO_LOOPBACK::matches)
           .findFirst()

@@ -170,10 +170,10 @@ final class NftElementWriter {
   }
 
   /**
-   * Corrects expiry times after a slow write. The kernel starts an element's timeout only when the
-   * write takes effect, so the element can expire too late by up to the write's duration. Such
-   * elements are written again. An element that expires even later was refreshed by a packet, and
-   * is left unchanged.
+   * Rewrites the nftables elements that would expire too late because their write was slow. The
+   * kernel starts an element's timeout only when the write completes, which delays the expiry by up
+   * to the duration of the write. If an element's expiry is delayed by more than that, a packet has
+   * refreshed the element, so it is left unchanged.
    */
   private void correctLateExpiries(List<Element> sent, long tookMs)
       throws IOException, InterruptedException, FencedException {

@@ -52,9 +52,9 @@ final class NftMapSync {
   /**
    * Prepares the write of one nftables map.
    *
-   * @param seenByPoller tests whether the poller, which reads the map for changes to replicate, is
-   *     running and saw a key in its last scan; if such a key is now missing, the element was
-   *     deleted on this host
+   * @param seenByPoller tests whether this host is scanning the map for changes to replicate, and
+   *     found the given key in its last scan. If such a key is now missing from the map, the
+   *     element was deleted on this host.
    */
   NftMapSync(
       NftMaps maps,
@@ -92,8 +92,8 @@ final class NftMapSync {
     if (order.dryRun()) {
       return estimateDryRun();
     }
-    // Read the elements to be removed again, and keep those whose client has sent a packet since
-    // the first read.
+    // Look up the elements that are about to be removed once more. An element must stay if its
+    // client has sent a packet since the removal was planned.
     writer.refreshFromKernel(dropped);
     dropped.removeIf(
         key -> {
@@ -189,9 +189,10 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
-        // The cluster deleted the element during this write, so do not restore it. Keep this branch
-        // after the check for local deletions: once a local deletion is committed, the map poller
-        // forgets the key, and only this branch still recognises the deletion.
+        // The element was deleted from the replicated state while this write was running, so do not
+        // restore it. This case also covers an element that was deleted on this host, once that
+        // deletion is committed. The previous branch misses such an element, because the map
+        // scanner has forgotten its key by then. Keep the two branches in this order.
         tally.unchanged(1);
       } else if (!backends.test(each.data())) {
         tally.refused(
@@ -236,9 +237,11 @@ final class NftMapSync {
   }
 
   /**
-   * Returns whether an element of the local nftables map should be removed because the cluster
-   * deleted it. Returns false if this host is replicating its own map to the cluster and has
-   * already seen the element, because the local map then takes precedence.
+   * Returns whether an element must be removed from the local nftables map because it was deleted
+   * from the replicated state after its last use.
+   *
+   * <p>Always returns false if this host replicates its own map to the cluster and found the
+   * element in its last scan. The local map then takes precedence over the replicated state.
    */
   private boolean shouldRemoveAfterClusterDeletion(Element current) {
     return !seenByPoller.test(current.key())

@@ -139,9 +139,9 @@ final class NftReadiness implements ReadinessPoller.Check {
       throws IOException {
     boolean hasRecords = mapsWithRecords.contains(map.name());
     if (map.objection().isPresent()) {
-      // A glob in {@code nft.maps} may also match static sets that cannot hold sessions. Such a set
-      // is a problem only if it has replicated records, or if {@code nft.maps} lists its exact
-      // name.
+      // This map or set cannot hold sessions. That is harmless if a glob in the {@code nft.maps}
+      // setting matched it by accident. Report a problem only if it has replicated records, or if
+      // the setting lists its exact name.
       return hasRecords || config.maps().unfit(selectedMapNamesExcept(map)).contains(map.name())
           ? Readiness.notReady(
               "the map " + map.name() + " cannot hold sessions: " + map.objection().get())
@@ -190,9 +190,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
             || (!key.contains(FieldType.IPV4_ADDR) && !active.dnat4());
-    // Require IP forwarding only for an IP version that has clients, because hosts often load
-    // dual-stack rules but serve only one version. If no map of this nftables table has clients,
-    // check IPv4 only.
+    // Decide whether this map's IP version is in use, and therefore needs IP forwarding. Hosts
+    // often load rules for both IPv4 and IPv6, but serve only one version. The version is in use if
+    // the map has replicated records. If no map of the nftables table has records yet, assume that
+    // a dual-stack table serves only IPv4.
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))

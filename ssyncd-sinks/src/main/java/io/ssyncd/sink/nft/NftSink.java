@@ -52,10 +52,10 @@ public final class NftSink implements SessionSink {
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
 
   /**
-   * Creates the sink.
+   * Creates the writer for nftables maps.
    *
-   * @param seenByPoller tests whether the poller is running and found the key in its last scan of
-   *     the map
+   * @param seenByPoller tests whether this host is scanning the given map for changes to replicate,
+   *     and found the given key in its last scan
    */
   NftSink(
       NftConfig config,
@@ -127,8 +127,9 @@ public final class NftSink implements SessionSink {
   }
 
   /**
-   * Writes only the given records into their nftables maps. Only their keys are looked up, because
-   * listing a large map takes seconds.
+   * Writes only the given records into their nftables maps. To compare them with the kernel's
+   * elements, it looks up each record's key instead of listing the whole map, which can take
+   * seconds.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -245,9 +246,10 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(name);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
-    // On a follower, only ssyncd changes the map, so write just the records that changed since the
-    // last write. A request that names no map is the periodic full write, which compares all
-    // records.
+    // During a follower's background write, only ssyncd changes the nftables map, so it is enough
+    // to write the records that changed since the last write. The exception is the periodic full
+    // write, which compares all records. That write is recognized by its empty list of requested
+    // maps.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

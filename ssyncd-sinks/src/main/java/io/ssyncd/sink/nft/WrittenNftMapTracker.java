@@ -50,12 +50,16 @@ final class WrittenNftMapTracker {
    */
   private final Map<String, ElementSample> samples = new HashMap<>();
 
-  /** Maps that lost elements and have not been reported by {@link #pollMapsToRewrite} yet. */
+  /**
+   * The nftables maps from which written elements have disappeared, and which must therefore be
+   * written again. {@link #pollMapsToRewrite} returns each of them once.
+   */
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements}.
-   * Only followers call the former method, so true means that this member is a follower.
+   * Whether this member is acting as a follower, in which case its nftables maps are checked for
+   * lost elements. {@link #pollMapsToRewrite}, which only followers call, sets the flag. {@link
+   * #checkForLostElements} clears it.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -115,9 +119,9 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Forgets the sampled elements that are looked up to detect a flushed map. Otherwise elements
-   * that an operator deletes would be reported as lost. The caller must hold the lock of {@link
-   * #maps}.
+   * Discards the samples of written elements, which are used to detect that an nftables map has
+   * lost elements. Call this method when an operator deletes elements, so that they are not
+   * reported as lost. The caller must hold the lock of {@link #maps}.
    */
   void forgetSamples() {
     samples.clear();

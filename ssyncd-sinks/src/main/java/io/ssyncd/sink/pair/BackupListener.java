@@ -77,9 +77,12 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Creates a server for legacy backups (C++ ssyncd) on a host whose pound.cfg is unknown. The
-   * legacy protocol identifies a service by its position in pound.cfg. Sessions that identify their
-   * service by a stable ID cannot be translated, and are not sent.
+   * Creates a server that replicates to standby hosts running the old C++ ssyncd, for use when this
+   * host's pound.cfg is unknown.
+   *
+   * <p>The old protocol identifies a Pound service by its position in pound.cfg. Without that file,
+   * a service's stable ID cannot be translated to a position, so sessions that use stable IDs are
+   * not sent.
    */
   public BackupListener(
       BackupListenerConfig config,

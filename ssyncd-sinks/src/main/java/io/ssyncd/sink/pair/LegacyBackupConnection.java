@@ -152,9 +152,9 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
         decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
         if (!handshakeDone
             && decoder.offset()
-                // A positive decoder offset means that the first frame has arrived, which completes
-                // the handshake. The frame must have been the backup's sync request, because any
-                // other first frame closes the connection.
+                // The handshake is complete once the decoder has consumed one frame. That frame
+                // must have been the legacy backup's sync request, because any other first frame
+                // closes the connection.
                 > 0) {
           handshakeDone = true;
           socket.setSoTimeout(0);

@@ -135,8 +135,9 @@ final class LegacyBackupFrameWriter {
     }
     HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated);
     if (other != null) {
-      // The client's session still exists under its other key form (service label or index), so
-      // send that session instead of a deletion.
+      // A session can be replicated under two keys: one with its service's stable ID, and one with
+      // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
+      // session instead of a deletion.
       put(other);
     } else if (checkEncodableAndCountIfSkipped(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());

@@ -23,8 +23,8 @@ final class CatchUpDumpScheduler {
   private static final long BURST_END_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * How long after the start of a burst of writes to Pound the first session dump is requested at
-   * the latest.
+   * The maximum delay between the start of a burst of writes to Pound and the first request for a
+   * session dump.
    */
   private static final long FIRST_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -32,8 +32,8 @@ final class CatchUpDumpScheduler {
   private static final Duration LONGEST_SPACING = Duration.ofSeconds(30);
 
   /**
-   * After this time without a write, the minimum interval between dumps is reset to its initial
-   * value.
+   * The interval between session dumps grows while ssyncd keeps writing to Pound. It returns to its
+   * initial value after this time without a write.
    */
   private static final long BACKOFF_RESET_NANOS = TimeUnit.SECONDS.toNanos(10);
 

@@ -24,8 +24,9 @@ final class LostPoundSessionTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, used to check whether a session that Pound dropped has expired anyway.
-   * Non-null only if the last write to Pound was a follower's background write.
+   * The replicated state, or null unless the last write to Pound was a follower's background write.
+   * When Pound drops a session, this state shows whether the replicated copy has expired too. An
+   * expired session need not be written again.
    */
   private volatile @Nullable TableView standbyTable;
 
@@ -35,8 +36,8 @@ final class LostPoundSessionTracker {
   }
 
   /**
-   * Resets the count of lost sessions. Call this method just before a write to Pound drains the
-   * queue of changed sessions.
+   * Resets the count of sessions that Pound has lost, because the coming write restores them. Call
+   * this method just before the write takes the pending sessions from their queue.
    */
   void onWriteStarting(WriteOrder order) {
     standbyTable = order.routine() ? order.table() : null;
@@ -44,9 +45,10 @@ final class LostPoundSessionTracker {
   }
 
   /**
-   * Queues a session that Pound deleted or did not store, so that the next write restores it. A
-   * standby skips a session that has also expired in the replicated state. This saves CPU time,
-   * because Pound expires a minute's worth of sessions at once.
+   * Queues a session that Pound deleted or did not store, so that the next write restores it.
+   *
+   * <p>On a standby, the session is not queued if its replicated copy has expired too. That saves
+   * CPU time, because Pound deletes expired sessions in large batches, once a minute.
    */
   void add(HttpKey key) {
     TableView table = standbyTable;

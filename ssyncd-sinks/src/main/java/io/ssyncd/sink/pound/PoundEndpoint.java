@@ -221,9 +221,12 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Re-reads Pound's sessions after an operator deleted sessions from the cluster. Pound cannot
-   * delete them, so it reports a returning client as a mere timestamp update. Such updates are
-   * throttled. Without this resync, the client's session would therefore not be replicated again.
+   * Re-reads all of Pound's sessions after an operator has deleted sessions from the replicated
+   * state.
+   *
+   * <p>Pound has no command to delete a session, so it still holds the deleted ones. When such a
+   * client returns, Pound reports only a new timestamp, and ssyncd throttles timestamp updates.
+   * Without the re-read, the client's session would not be replicated again.
    */
   private void resyncAfterDeletion() {
     if (source.reporting()) {
@@ -333,9 +336,11 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Scans for replicated sessions that this host's Pound would refuse. The return value is always
-   * READY and only satisfies the poller's interface. Callers get the scan's result from {@link
-   * UnmappableSessionDetector#readiness}, which takes the current Raft role into account.
+   * Scans for replicated sessions that this host's Pound would refuse.
+   *
+   * <p>Always returns READY, because the background poller that runs this method requires a return
+   * value. The real result depends on the current Raft role, and is available from {@link
+   * UnmappableSessionDetector#readiness}.
    */
   private Readiness scanUnmappableSessions(TableView table) {
     unmappableSessions.scanIfNeeded(table);

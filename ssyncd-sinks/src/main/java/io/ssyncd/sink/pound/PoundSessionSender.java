@@ -15,10 +15,14 @@ import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Sends sessions to Pound in chunks of complete frames. Writing a session costs Pound about forty
- * times as much as dumping it. Standby sync therefore has at most one chunk in flight, because a
- * promotion must wait until Pound has processed all sent chunks. If Pound is serving clients,
- * standby sync also pauses after each chunk for as long as the chunk took.
+ * Sends sessions to Pound in chunks of complete protocol frames.
+ *
+ * <p>Pound processes written sessions slowly: storing one costs about forty times as much as
+ * listing it in a dump. A newly elected leader must wait until Pound has processed all chunks sent
+ * earlier. A follower's background write therefore keeps at most one chunk in flight.
+ *
+ * <p>If Pound is serving clients, a background write also pauses after each chunk, for as long as
+ * that chunk took.
  */
 final class PoundSessionSender {
   private final Feed feed;
@@ -45,8 +49,9 @@ final class PoundSessionSender {
   }
 
   /**
-   * Marks that no write is in progress. Call this method after the write has been verified, so that
-   * {@link #remainingSessions} reports zero during the verification.
+   * Resets the progress counter to "no write in progress". Call this method only after the written
+   * sessions have been verified. Until then, {@link #remainingSessions} must keep reporting a
+   * running write with zero sessions left.
    */
   void resetProgress() {
     remaining = -1;
@@ -98,7 +103,8 @@ final class PoundSessionSender {
     }
     buffer.clear();
     sent += chunk.size();
-    // Report at least one remaining session, because Pound has yet to process this chunk.
+    // Keep the progress counter above zero even after the last chunk was sent, because the write is
+    // not finished until Pound has processed that chunk.
     remaining = Math.max(1, all - sent);
     chunk.clear();
     if (order.routine() && sent < all) {

@@ -29,9 +29,11 @@ final class PoundSessionView {
   }
 
   /**
-   * Bases the view on the given dump if it is newer, and checks the earlier writes against it.
+   * Replaces the cached list of Pound's sessions with the given session dump, and checks that the
+   * dump contains the sessions written since the previous dump. Does nothing unless the dump is
+   * newer than the previous one.
    *
-   * @return the keys of written sessions that the dump does not confirm
+   * @return the keys of the written sessions that are missing or outdated in the dump
    */
   synchronized List<HttpKey> updateFromDump(Dump last) {
     Dump before = dump;

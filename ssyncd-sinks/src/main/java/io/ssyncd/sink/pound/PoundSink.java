@@ -61,14 +61,14 @@ public final class PoundSink implements SessionSink {
   private static final Duration MAX_DUMP_AGE = Duration.ofSeconds(2);
 
   /**
-   * The maximum number of sessions that a promotion rewrites only for a slightly newer timestamp;
-   * see {@link PoundWritePlan}.
+   * The maximum number of sessions that a newly elected leader rewrites to Pound only because
+   * Pound's copy has a slightly older timestamp; see {@link PoundWritePlan}.
    */
   private static final int MAX_PROMOTION_REFRESHES = 1_000;
 
   /**
-   * The maximum number of sessions that one standby sync write rewrites only for a slightly newer
-   * timestamp.
+   * The maximum number of sessions that one background write on a follower rewrites to Pound only
+   * because Pound's copy has a slightly older timestamp.
    */
   private static final int MAX_STANDBY_SYNC_REFRESHES = 100;
 
@@ -172,9 +172,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Writes only the given sessions to Pound. The other sessions are not compared, because Pound's
-   * own deletions replicate with a delay. A full comparison would write those deleted sessions
-   * back.
+   * Writes the given sessions to Pound without comparing the farm's other sessions. A full
+   * comparison would restore sessions that Pound has just deleted, because their deletion takes a
+   * moment to reach the replicated state.
    */
   @Override
   public void writeMerged(WriteOrder order, List<SessionRecord> records)
@@ -234,8 +234,8 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // Compare all sessions, rather than only the changed ones, if an operator requested the write
-      // or if ssyncd has not yet written to this Pound process.
+      // The write below normally compares only the changed sessions. It compares all sessions if an
+      // operator requested it, or if ssyncd has not yet written to this Pound process.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -365,14 +365,16 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Returns a dump of Pound's sessions, and reuses the last dump where possible.
+   * Returns a dump (a full listing) of Pound's sessions. Requests a new dump only if the last one
+   * cannot be reused.
    *
-   * <p>Pound's session events keep the last dump current. A dry run, a new leader's write and a
-   * follower's background write therefore accept a dump of any age. So does a write to a Pound that
-   * serves clients.
+   * <p>ssyncd keeps the last dump up to date by applying Pound's session events to it. Its age
+   * therefore does not matter for a dry run, for a new leader's write, for a follower's background
+   * write, or while Pound serves clients.
    *
-   * <p>After an interrupted write, Pound sends no events until the next dump. A follower then
-   * requests a dump and skips its write, because it must first learn whether Pound serves clients.
+   * <p>An interrupted write stops Pound's events until the next dump. Without events, a follower
+   * cannot tell whether Pound serves clients. The follower then requests a dump and skips its
+   * write.
    */
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
@@ -438,8 +440,9 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Verifies written sessions. A dump is requested even if poundctl is available, because only a
-   * dump shows what clients changed while Pound's events were suppressed by the write.
+   * Verifies that Pound holds the sessions that were just written. Always requests a session dump,
+   * even if poundctl also checks the sessions. Pound sends no session events during a write, so
+   * only a dump reveals what clients changed in that time.
    */
   private void verifyWrittenSessions(
       PoundConnection pound,
@@ -458,8 +461,8 @@ public final class PoundSink implements SessionSink {
       throw PoundSessionSender.cancellationException(progress, e);
     }
     applyDump(after);
-    // poundctl always lists all sessions, which is too expensive for the frequent writes of standby
-    // sync.
+    // Skip the check with poundctl during a follower's frequent background writes. poundctl can
+    // only list all sessions, which would be too expensive.
     PoundWriteVerifier.PoundctlListing listing =
         tool.isEmpty() || routine ? null : tool.get().listSessions(sessions, tally);
     PoundWriteVerifier verifier =

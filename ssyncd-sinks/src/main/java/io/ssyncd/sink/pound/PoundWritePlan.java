@@ -99,9 +99,12 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
   }
 
   /**
-   * Returns whether Pound's copy of the session differs only by a timestamp that is less than a
-   * quarter of the TTL behind. Skipping such an update affects only a client that returns in the
-   * last quarter of its TTL. Writing all such updates of busy sessions would overload Pound.
+   * Returns whether writing the session would only advance its timestamp in Pound, by less than a
+   * quarter of the session's TTL.
+   *
+   * <p>Such writes may be skipped, because busy sessions cause enough of them to overload Pound.
+   * Pound then expires the session slightly early, which affects only a client that returns in the
+   * last quarter of the TTL.
    */
   private static boolean isMinorRefresh(
       HttpSession inPound, HttpSession local, PoundFarm farm, long nowMs) {

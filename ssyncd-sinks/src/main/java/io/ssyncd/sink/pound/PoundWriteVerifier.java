@@ -31,7 +31,10 @@ record PoundWriteVerifier(
     @Nullable FarmConfig config,
     long nowMs) {
 
-  /** Counts a written session as applied, mismatched or expired. */
+  /**
+   * Checks that Pound holds a session that was just written, and counts the result in the write
+   * report as applied, mismatched or expired.
+   */
   void verify(HttpSession wanted, ScopeReport.Tally tally) {
     HttpSession dumped = mirror.get(wanted.key(), after);
     boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);

@@ -54,7 +54,10 @@ final class PromotionWriteVerifier {
     this.feed = feed;
   }
 
-  /** Requests the verifying dump without waiting for it. */
+  /**
+   * Requests a dump of Pound's sessions and returns immediately. When the dump arrives, a warning
+   * is raised if it lacks any of the written sessions.
+   */
   void requestVerification(PoundConnection pound, List<HttpSession> written)
       throws IOException, InterruptedException {
     missing = null;

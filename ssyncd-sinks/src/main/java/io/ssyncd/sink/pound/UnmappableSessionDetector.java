@@ -36,15 +36,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnmappableSessionDetector {
   /**
-   * How long a backend is assumed to exist in the leader's Pound after the leader has replicated a
-   * session for that backend.
+   * When the leader replicates a session, the session's backend evidently exists in the leader's
+   * Pound. This is how long that evidence stays valid.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * The maximum number of tracked backends that replicated sessions use but this host's pound.cfg
-   * lacks. Further missing backends make this member not ready only if its pound.cfg differs from
-   * the leader's.
+   * Limits the memory for tracking backends that occur in replicated sessions but not in this
+   * host's pound.cfg. A missing backend beyond this limit is not tracked. It affects this member's
+   * readiness only if the local pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 
@@ -65,8 +65,8 @@ final class UnmappableSessionDetector {
   private final AtomicBoolean scanDue = new AtomicBoolean();
 
   /**
-   * For each backend that this host lacks, the time at which the current leader last replicated one
-   * of its sessions.
+   * The backends that are missing from this host's pound.cfg, each with the time at which the
+   * current leader last replicated a session for that backend.
    */
   private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
 
@@ -141,9 +141,9 @@ final class UnmappableSessionDetector {
    * Returns whether this host's Pound would accept the replicated sessions, as of the last scan.
    * May be called from any thread.
    *
-   * <p>On the leader, sessions whose backend is missing from the local pound.cfg are ignored.
-   * Otherwise a newly elected leader would use its last result as a follower, report itself as not
-   * ready, and give up leadership.
+   * <p>A session whose backend is missing from the local pound.cfg can make a follower not ready,
+   * but never the leader. The scan stores one result for each role. Otherwise a newly elected
+   * leader would still report the problem that it had as a follower, and give up leadership.
    */
   Readiness readiness() {
     return leadersDigest.isPresent() ? asFollower : asLeader;
@@ -195,8 +195,9 @@ final class UnmappableSessionDetector {
         refused.merge(reason, 1L, Long::sum);
       }
     }
-    // Remember the missing backends that the leader lacks too, and that were therefore removed on
-    // purpose. This is known only if the leader has reported the digest of its pound.cfg.
+    // Remember the backends that are missing both on this host and on the leader, because an
+    // operator removed those on purpose. Remember none if the leader has not reported the checksum
+    // of its pound.cfg, because the two files cannot be compared then.
     removedEverywhere = leaders.isPresent() ? removed : Set.of();
     return refused;
   }

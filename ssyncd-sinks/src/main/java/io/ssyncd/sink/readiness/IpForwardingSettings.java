@@ -23,8 +23,8 @@ public final class IpForwardingSettings {
   }
 
   /**
-   * Returns whether the rules send packets of the given IP version to other hosts while forwarding
-   * is disabled.
+   * Returns whether IP forwarding is disabled for the given IP version although the nftables rules
+   * need it. The rules need forwarding if they use DNAT to send packets to backends on other hosts.
    */
   public boolean isNeededButDisabled(TableRules rules, IpVersion family) throws IOException {
     return (family == IpVersion.IPV6 ? rules.dnat6() : rules.dnat4())

@@ -30,9 +30,9 @@ public final class ReadinessPoller implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /**
-   * The longest expected gap between two calls of {@link #latestResult}. A longer gap means that
-   * the whole process was paused. Time beyond this limit does not count towards the timeout of a
-   * running readiness check.
+   * Detects pauses of the whole process, so that a pause does not make a running readiness check
+   * time out. {@link #latestResult} is normally called more often than this interval. If two calls
+   * are further apart, the excess is not counted as running time of the check.
    */
   private static final long MAX_GAP_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
@@ -81,7 +81,10 @@ public final class ReadinessPoller implements AutoCloseable {
     this(subject, interval, TIMEOUT, check);
   }
 
-  /** Creates a poller whose pause does not grow with the check's cost, for a liveness check. */
+  /**
+   * Creates a poller that always pauses for the given interval between checks. Other pollers pause
+   * longer after an expensive check, which would be too slow for a liveness check.
+   */
   public static ReadinessPoller withFixedInterval(String subject, Duration interval, Check check) {
     return new ReadinessPoller(subject, interval, TIMEOUT, 0, check);
   }

@@ -79,7 +79,8 @@ final class EmptiedRecentTableDetector {
     try {
       return table.knownRows() > 0 && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {
-      // A missing table is not reported now. It will be found empty when it is re-created.
+      // Do not report a missing xt_recent table as emptied. A later poll reports it, once an
+      // iptables rule has re-created it without rows.
       return false;
     } catch (IOException e) {
       // Log only at debug level, because the next write to the table hits the same error and

@@ -14,10 +14,12 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Finds each client's most recent entry among a farm's xt_recent tables. A farm has one table per
- * backend, named {@code _FARM_0xMARK_sessions}. A client that changed backend is in several tables,
- * and only the timestamps show which entry is current. If the kernel cannot restore timestamps,
- * only the most recent entry may be written.
+ * Finds each client's most recent entry among a farm's xt_recent tables.
+ *
+ * <p>A farm has one table per backend, named {@code _FARM_0xMARK_sessions}. A client that changed
+ * its backend appears in several tables, and only the timestamps show which entry is current. A
+ * kernel that cannot restore timestamps would make all those entries look current, so ssyncd writes
+ * only the most recent entry to such a kernel.
  */
 final class RecentFarmClientIndex {
   private static final String MARK = "_0x";

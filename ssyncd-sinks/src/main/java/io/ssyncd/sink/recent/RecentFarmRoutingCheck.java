@@ -41,8 +41,9 @@ final class RecentFarmRoutingCheck implements AutoCloseable {
       parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
       unreadable = false;
     } catch (IOException e) {
-      // Unreadable iptables rules cause only a warning and do not affect readiness, because ssyncd
-      // 1.0.0 did not need access to the rules.
+      // If the iptables rules cannot be read, log a warning but keep the member ready. A host that
+      // was set up for ssyncd 1.0.0 may lack access to the rules, because that release never read
+      // them.
       if (!unreadable) {
         log.warn(
             "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",

@@ -24,14 +24,15 @@ import java.util.regex.Pattern;
 
 /**
  * Checks that this host has the xt_recent tables of the replicated farms, and that the tables are
- * large enough. A table exists only while an iptables rule uses it.
+ * large enough. The kernel keeps a table only while an iptables rule uses it.
  *
- * <p>A table must exist in these cases:
+ * <p>A missing table is reported in these cases:
  *
  * <ul>
- *   <li>{@code recent.tables} lists its exact name.
- *   <li>A glob in {@code recent.tables} matches its name, and the cluster has entries for it.
- *   <li>It was among the last tables seen before all tables disappeared.
+ *   <li>The setting {@code recent.tables} lists the table's exact name.
+ *   <li>A glob in {@code recent.tables} matches the name, and the cluster has entries for the
+ *       table.
+ *   <li>All of the host's tables have disappeared, and this table existed just before that.
  * </ul>
  */
 final class RecentReadiness implements ReadinessPoller.Check {
@@ -45,10 +46,11 @@ final class RecentReadiness implements ReadinessPoller.Check {
   private static final long MIN_EVICTION_LAG_MS = 1_500;
 
   /**
-   * A replicated entry that does not fit into this host's xt_recent table.
+   * A replicated entry that does not fit into this host's xt_recent table. It is watched to find
+   * out whether the leader evicts it too.
    *
-   * @param confirmed whether the leader kept the entry instead of evicting it, which proves that
-   *     the leader's table is larger
+   * @param confirmed true if the entry was still replicated after a waiting period, which shows
+   *     that the leader's table is larger than this host's
    */
   private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean confirmed) {}
 
@@ -139,17 +141,19 @@ final class RecentReadiness implements ReadinessPoller.Check {
           .asDeliberate();
     }
     String reason = "the table " + name + " is missing, because no iptables rule uses it";
-    // Each backend has its own table, so the remaining rules may still serve clients unless all
-    // tables are missing.
+    // If all xt_recent tables are missing, the farm cannot serve clients. If only some are missing,
+    // report a less severe problem: each backend has its own table, so the other backends may still
+    // work.
     return allMissing ? Readiness.unavailable(reason) : Readiness.notReady(reason);
   }
 
   /**
    * Returns whether this host's xt_recent table is too small for the replicated entries.
    *
-   * <p>A brief excess is normal even if the leader's table has the same size, because the leader
-   * replicates evictions only at its next scan. The tolerated duration grows with the table: one
-   * millisecond for each entry that the table can hold.
+   * <p>The replicated entries may briefly outnumber the table's capacity even if the leader's table
+   * is no larger. The leader replicates new entries before its next scan notices the evicted ones.
+   * The table therefore counts as too small only if the excess persists. The waiting period is one
+   * millisecond per entry of capacity, and at least 1.5 s.
    */
   private boolean isTooSmall(String name, int capacity, TableView table) {
     Scope scope = Scope.table(name);

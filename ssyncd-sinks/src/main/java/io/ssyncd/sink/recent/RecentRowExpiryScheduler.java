@@ -73,8 +73,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /**
-   * Remembers the replicated state, and starts the periodic sweep if any policy sets a lifetime.
-   * Called at the start of each write.
+   * Called at the start of each write to the xt_recent tables. Stores the replicated state, and
+   * starts the periodic removal of expired rows if a lifetime is configured for any table.
    */
   synchronized void onWriteStarted(TableView table) {
     cluster = table;

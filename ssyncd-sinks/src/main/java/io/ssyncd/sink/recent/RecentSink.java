@@ -202,8 +202,9 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /**
-   * Returns the requested tables, and for standby sync also the other tables of their farms. If the
-   * request names no table, returns all existing and all replicated tables.
+   * Returns the names of the xt_recent tables to write. These are the requested tables, or all
+   * existing and all replicated tables if the request names none. A follower's background write,
+   * and a write while this host serves clients, also include the other tables of the same farms.
    */
   private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> present) {
     SortedSet<String> names = new TreeSet<>();

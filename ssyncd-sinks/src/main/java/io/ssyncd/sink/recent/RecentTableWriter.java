@@ -219,8 +219,11 @@ final class RecentTableWriter {
     }
 
     /**
-     * Evicts a row from the full xt_recent table if the next entry needs its space. Returns the
-     * maximum size of the next batch, which is 1 until all planned evictions are done.
+     * Prepares the next batch of writes to a full xt_recent table, by evicting a row if the next
+     * entry needs the space.
+     *
+     * @return the maximum size of the batch: 1 while planned evictions remain, and unlimited
+     *     afterwards
      */
     int makeSpaceForNextBatch(List<PlannedEntry> writes, int from) throws IOException {
       if (nextEviction == plan.rowsToEvict().size()) {

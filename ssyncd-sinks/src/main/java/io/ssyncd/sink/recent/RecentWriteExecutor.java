@@ -63,8 +63,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Returns the report for a table that does not exist or is not selected. Its entries are refused,
-   * unless this host stores them in an nftables map.
+   * Returns the write report for an xt_recent table that does not exist on this host or is not
+   * listed in {@code recent.tables}. The report counts the table's replicated entries as refused,
+   * unless this host writes them to an nftables map instead.
    */
   ScopeReport reportMissingTable(String name) {
     Scope scope = Scope.table(name);
@@ -176,9 +177,10 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Returns whether rows deleted from this kernel table must also be deleted from the replicated
-   * state. That is true only on the leader. As a side effect, discards the table's cached rows if
-   * the table was re-created.
+   * Discards the cached rows of an xt_recent table if the kernel has re-created the table.
+   *
+   * @return whether the deletion of a row from this kernel table must be replicated to the cluster,
+   *     which is true only on the leader
    */
   private boolean resetIfRecreatedAndCheckReplicatesDeletions(KernelTable table)
       throws IOException {
@@ -189,9 +191,9 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * After a write by the leader, marks the kernel table as authoritative until the end of the term,
-   * so that rows deleted from it are replicated as deletions. Does nothing after a standby sync
-   * write.
+   * Marks the leader's xt_recent table as the source of truth until the end of the Raft term. From
+   * then on, a row that disappears from the kernel table is also deleted from the replicated state.
+   * Does nothing after a follower's write.
    */
   private void markAuthoritativeIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {

@@ -74,7 +74,11 @@ final class RecentWriteFormatDetector {
     return tried;
   }
 
-  /** Returns an IPv4 entry that the table lacks, or null if there is none or the table is full. */
+  /**
+   * Picks a replicated IPv4 entry that is not yet in the kernel table, for a test write that shows
+   * which commands the kernel module supports. Returns null if there is no such entry or the table
+   * is full.
+   */
   private static @Nullable PlannedEntry pickProbeEntry(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, int capacity) {
     if (rows.size() >= capacity) {

@@ -55,10 +55,11 @@ final class RecentWritePlan {
   }
 
   /**
-   * Returns the xt_recent rows to remove because their replicated entries were deleted or have
-   * expired, or their clients have moved to another backend. Most of these rows come from an
-   * earlier write by ssyncd. An unpatched kernel would keep matching such rows, because it stamped
-   * them with the time of that write.
+   * Returns the xt_recent rows to remove from the kernel. A row is obsolete if its replicated entry
+   * was deleted or has expired, or if its client has moved to another backend.
+   *
+   * <p>ssyncd itself wrote most of these rows. An unpatched kernel treats a written row as just
+   * seen, so the iptables rules would keep matching the row unless it is removed.
    */
   List<RecentAddress> obsoleteRows() {
     return stale;
@@ -167,8 +168,8 @@ final class RecentWritePlan {
       int capacity,
       long nowMs) {
     /**
-     * Returns whether ssyncd wrote the xt_recent row before its last restart. Such a row is unknown
-     * to this process and has an IP TTL of 0, which a row created by a packet never has.
+     * Returns whether an earlier ssyncd process wrote the xt_recent row. Such a row is not in this
+     * process's cache, and has an IP TTL of 0. Rows created by real packets never have that TTL.
      */
     boolean wasWrittenBeforeRestart(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
@@ -240,7 +241,8 @@ final class RecentWritePlan {
   private enum RowStatus {
     MISSING,
     /**
-     * The row is older than the entry, or this member wrote it with a timestamp that is too recent.
+     * The kernel row must be rewritten. Either its timestamp is older than the replicated entry's,
+     * or ssyncd wrote the row earlier with an inaccurate timestamp that is newer than the entry's.
      */
     TIMESTAMP_DIFFERS,
     IN_PLACE,
@@ -309,9 +311,9 @@ final class RecentWritePlan {
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
-    // Rewrite a row that is newer than its replicated entry if ssyncd wrote the row and no packet
-    // has refreshed it. Such a row is too new only because the conversion to jiffies was still
-    // inaccurate when the row was written.
+    // A kernel row is normally newer than its replicated entry only because a packet refreshed it.
+    // If ssyncd wrote the row and no packet has touched it, the cause is instead an inaccurate
+    // conversion from wall-clock time to jiffies. Rewrite such a row.
     boolean tooYoung =
         newer > slack
             && context.command() == RecentWriteFormat.RESTORE

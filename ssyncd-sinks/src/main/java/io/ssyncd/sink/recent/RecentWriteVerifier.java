@@ -49,7 +49,8 @@ final class RecentWriteVerifier {
         return new VerifiedRow(null, 0);
       }
     }
-    // If packets have since replaced all written timestamps, the row still counts as verified.
+    // The write is verified even if none of its timestamps is left in the row, because newer
+    // packets may have displaced them all.
     return new VerifiedRow(
         writtenStamps == 0 ? row : keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }
@@ -78,8 +79,9 @@ final class RecentWriteVerifier {
   }
 
   /**
-   * Returns whether a jiffies timestamp matches the written time. It may be slightly earlier,
-   * because the kernel clamps timestamps to its jiffies counter, which can lag.
+   * Returns whether a timestamp read back from the kernel, in jiffies, matches the wall-clock time
+   * that ssyncd wrote. A slightly earlier timestamp also matches. The kernel's jiffies counter can
+   * lag, and the kernel stores no timestamp that is ahead of that counter.
    */
   private static boolean timestampMatches(long stamp, long wallMs, JiffiesMoment moment) {
     long expected = moment.toJiffies(wallMs);

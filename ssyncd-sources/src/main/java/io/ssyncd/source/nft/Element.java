@@ -22,8 +22,8 @@ public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
     if (endMs == 0) {
       return 0;
     }
-    // The kernel rejects a lifetime above the timeout, which could result from a backward clock
-    // step.
+    // Limit the remaining lifetime to the element's timeout, because the kernel rejects a longer
+    // one. The computed lifetime can be longer after the system clock was set back.
     long maxMs = timeoutMs > 0 ? timeoutMs : map.timeoutMs();
     long left = endMs - nowMs;
     return left <= 0 ? -1 : maxMs > 0 ? Math.min(left, maxMs) : left;

@@ -22,7 +22,10 @@ import java.util.stream.Collectors;
  * @param fields the fields in order; empty for the data of a set
  */
 public record FieldTypes(List<FieldType> fields) {
-  /** The data type of a set, which has no data. */
+  /**
+   * An empty list of fields, used as the value type of an nftables set. Unlike a map, a set has
+   * only keys.
+   */
   public static final FieldTypes NONE = new FieldTypes(List.of());
 
   /**
@@ -89,8 +92,9 @@ public record FieldTypes(List<FieldType> fields) {
   }
 
   /**
-   * Converts the packet marks in a value between host byte order (kernel) and big-endian (records),
-   * in either direction.
+   * Converts the firewall mark fields of an nftables key or value between the kernel's host byte
+   * order and the big-endian order of replicated records. The same call converts in either
+   * direction.
    */
   public Bytes swapMarks(Bytes registers) {
     if (ByteOrder.nativeOrder() == ByteOrder.BIG_ENDIAN || !fields.contains(FieldType.MARK)) {

@@ -33,9 +33,11 @@ public final class MapGlobs {
   }
 
   /**
-   * Returns the configured patterns to report as matching no existing map. If no pattern matches
-   * any map, all patterns are returned. Otherwise, only unmatched patterns without wildcards are
-   * returned, because a wildcard may be meant for a farm that is created later.
+   * Returns the configured name patterns that should be reported to the operator because they match
+   * no existing nftables map.
+   *
+   * <p>An unmatched pattern with a wildcard is normally not returned, because it may be meant for a
+   * farm that is created later. It is returned only if none of the patterns matches any map.
    *
    * @param names the names of the existing maps
    */

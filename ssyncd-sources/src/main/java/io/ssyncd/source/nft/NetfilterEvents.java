@@ -48,7 +48,10 @@ public final class NetfilterEvents implements Closeable {
     /** Called when the kernel has dropped events of any type. */
     void eventsLost();
 
-    /** Called when all events, or only the conntrack events, are unavailable. */
+    /**
+     * Called when ssyncd cannot subscribe to netfilter events. The failure may affect all events,
+     * or only conntrack's events for new connections.
+     */
     void unavailable(String why);
   }
 

@@ -58,7 +58,7 @@ final class NetlinkMaps implements NftMaps {
   NetlinkMaps() throws IOException {
     this.socket = new NetlinkSocket();
     try {
-      // The table handles are read only so that the constructor fails if the process lacks
+      // Make one query and discard its result, so that the constructor fails if the process lacks
       // permission to access nftables.
       Map<MapName, Long> unused = readTableHandles();
     } catch (IOException e) {

@@ -213,7 +213,8 @@ final class NetlinkRuleParser {
   }
 
   /**
-   * Parses a netlink message that lists elements of a map that the rules refer to; see {@link
+   * Parses a netlink message that lists the elements of the given map. The map is one of those
+   * whose elements are needed to interpret the table's rules; see {@link
    * #mapsNeededToInterpretRules}.
    */
   void onElements(String map, NetlinkMessages message) {

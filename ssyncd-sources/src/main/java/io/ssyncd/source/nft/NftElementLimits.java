@@ -31,7 +31,9 @@ final class NftElementLimits {
   }
 
   /**
-   * Returns the name of a netlink expression, or empty if the expression only collects statistics.
+   * Returns the name of an nftables expression, such as {@code limit} or {@code quota}, that is
+   * attached to an element. Returns empty for an expression that only collects statistics, such as
+   * {@code counter}, because it does not limit traffic.
    */
   static Optional<String> limitNameOf(NetlinkAttributes expression) {
     return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));

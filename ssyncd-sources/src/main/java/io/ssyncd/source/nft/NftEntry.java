@@ -41,9 +41,9 @@ public record NftEntry(
    */
   public static NftEntry of(MapShape map, Element element, long nowMs) {
     long declared = element.timeoutMs() > 0 ? element.timeoutMs() : map.timeoutMs();
-    // An nftables rule can make an element expire later than its declared timeout allows. In that
-    // case, the remaining time serves as the lifetime. Round it up to whole seconds, so that it
-    // varies less between scans.
+    // Normally the element's lifetime is its declared timeout. However, an nftables rule can set a
+    // later expiry. In that case, use the time left until expiry as the lifetime, rounded up to
+    // whole seconds so that it varies less between scans.
     long left = (element.endMs() - nowMs + SECOND - 1) / SECOND * SECOND;
     long life = element.endMs() - nowMs <= declared ? declared : left;
     return new NftEntry(

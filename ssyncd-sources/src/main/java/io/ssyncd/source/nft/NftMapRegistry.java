@@ -83,8 +83,8 @@ final class NftMapRegistry {
   }
 
   /**
-   * Returns whether the last scan of the same map instance saw the element; see {@link
-   * NftSource#has}.
+   * Returns whether the last scan of the map found the element. Returns false if the map has been
+   * re-created in the kernel since that scan. See {@link NftSource#has}.
    */
   boolean isElementKnown(MapShape map, Bytes key) {
     NftMapTracker tracker = trackers.get(map.name());

@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
  * Thread-safe.
  *
  * <p>The kernel reports only an element's remaining lifetime, from which this class computes the
- * expiry time. A delay in the measurement makes the result too early, so the latest result for an
- * idle element is the most accurate.
+ * expiry time. Measurement delays can only make the computed time too early. For an idle element,
+ * this class therefore keeps the highest computed expiry time.
  *
  * <p>While a client is active, its expiry time is replicated only at intervals. The exact time is
  * replicated once the client is idle.
@@ -115,7 +115,10 @@ final class NftMapTracker {
     beginExpiryCheck();
   }
 
-  /** Starts a check that looks up only some known elements by key. */
+  /**
+   * Starts an expiry check, which looks up the cached elements that expire soon instead of listing
+   * the whole map. Marks all cached elements as not yet seen.
+   */
   synchronized void beginExpiryCheck() {
     for (int i = 0; i < known.size(); i++) {
       known.clearFlag(i, SEEN);
@@ -174,9 +177,9 @@ final class NftMapTracker {
    */
   synchronized boolean onElementSeen(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
-      // An element that never expires is static configuration and is not replicated. Leave it
-      // unmarked, so that the end of the scan treats it as absent and deletes any replicated record
-      // with its key.
+      // An element that never expires is static configuration and is not replicated. Do not set its
+      // SEEN flag. The scan then treats the element as absent, and deletes any record that was
+      // replicated earlier under the same key.
       permanentElements++;
       return false;
     }
@@ -260,12 +263,12 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns whether a newly seen element was already stale at the first scan. An element is stale
-   * if the cluster had deleted its record or held a newer record. Such an element can appear late,
-   * because a listing can omit elements (see {@link NftMaps#list}), and must not be replicated as
-   * new.
+   * Returns whether an element that a scan sees for the first time is an outdated leftover, which
+   * must not be replicated as new. That is the case if the element existed at the map's first scan,
+   * and the cluster had deleted its record or held a newer one. The first scan can miss such an
+   * element, because the kernel's listing can omit elements; see {@link NftMaps#list}.
    *
-   * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it also matches an
+   * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
   private boolean wasStaleAtFirstScan(Element element, long endMs) {
@@ -274,8 +277,9 @@ final class NftMapTracker {
       return false;
     }
     OpaqueRecord record = local.toRecord();
-    // If the element's record was deleted after the first scan, the element has since been added
-    // again, for example from a saved map. The element is then not stale and must be replicated.
+    // If the cluster deleted the element's record after the map's first scan, then the element in
+    // the kernel was added again later, for example from a saved copy of the map. Such an element
+    // is not an outdated leftover and must be replicated.
     if (reporter.isDeleting(record.key())
         || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
       return false;
@@ -393,7 +397,8 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns true in either of two cases:
+   * Returns whether ssyncd has already seen the element in this kernel, so that a missing element
+   * counts as deleted on purpose. That is true in either of two cases:
    *
    * <ul>
    *   <li>The last scan or lookup found the element in the kernel, and the cluster had no newer

@@ -29,9 +29,9 @@ final class NftPoller implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
-   * The share of one CPU for scanning all maps. A single map may use half, so a map of 100,000
-   * elements is scanned every 10 s. New clients are detected through conntrack and do not wait for
-   * a scan.
+   * The maximum share of one CPU for scanning all maps. A single map may use half of this share,
+   * which allows one scan every 10 s for a map of 100,000 elements. Such long intervals do not
+   * delay the replication of new clients, because conntrack events report them.
    */
   private static final double MAX_CPU_SHARE = 0.04;
 
@@ -117,8 +117,8 @@ final class NftPoller implements Runnable {
   }
 
   /**
-   * Returns whether this poller is replicating changes and saw the element in its last scan; see
-   * {@link NftSource#has}.
+   * Returns whether the last scan of the map found the element. Always false if this poller is
+   * stopped or runs on a standby. See {@link NftSource#has}.
    */
   boolean isElementKnown(MapShape map, Bytes key) {
     return !stopped && !reporter.isStandby() && registry.isElementKnown(map, key);

@@ -96,11 +96,14 @@ final class LegacyJiffiesConverter {
 
   /**
    * Returns a short reason code if a jiffies timestamp from the legacy master is implausible, or
-   * null otherwise.
+   * null otherwise. A timestamp is implausible if it exceeds any realistic uptime, or if it has
+   * advanced more than the time since the last live update allows.
+   *
+   * <p>The time since that update is measured with both the wall clock and the monotonic clock. The
+   * larger result is used, because one clock may have been paused or set.
    *
    * @param nowMs the current wall-clock time
-   * @param steadyMs the current monotonic time. The larger elapsed time of the two clocks is used,
-   *     because one clock may have been paused or set.
+   * @param steadyMs the current monotonic time
    */
   @Nullable String rejectionReason(long jiffies, long nowMs, long steadyMs) {
     if (jiffies > INITIAL_JIFFIES + LONGEST_UPTIME_S * rate) {

@@ -111,8 +111,9 @@ final class PoundSessionImporter {
   }
 
   /**
-   * Returns whether the session's one-byte IDs are ambiguous, because the farm has more than 256
-   * listeners, services or backends at one level.
+   * Returns whether the session's listener, service or backend ID is ambiguous. The legacy master
+   * sends only the low byte of each ID. An ID is therefore ambiguous if the farm has more than 256
+   * listeners, the listener more than 256 services, or the service more than 256 backends.
    */
   private static boolean hasAmbiguousOneByteIds(HttpSession session, FarmConfig config) {
     if (config.listeners().size() > ID_VALUES) {

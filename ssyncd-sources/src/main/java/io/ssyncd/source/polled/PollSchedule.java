@@ -53,8 +53,8 @@ public final class PollSchedule {
   static final double WARM_UP_SHARE = 0.2;
 
   /**
-   * The shortest sleep between scans. Scans that are due within this time run together, because
-   * each wake-up starts with cold CPU caches.
+   * The shortest sleep between scans. Scans that are due within this time of each other run
+   * together. That saves CPU time, because the CPU caches are cold after each sleep.
    */
   public static final long SHORTEST_NANOS = 10_000_000;
 

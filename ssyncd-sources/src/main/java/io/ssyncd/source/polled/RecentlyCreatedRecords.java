@@ -7,12 +7,14 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * Remembers the records that this host created because it had no record for a client. Thread-safe.
+ * Remembers when this host assigned a backend to a client for which it had no local record.
+ * Thread-safe.
  *
- * <p>If the cluster already had a record for that client, this host has moved the client to another
- * backend by accident. The backend in the replicated record then takes precedence, unless the
- * client stays on the new backend for {@link #SETTLE_TIME}. Once this class has forgotten a record,
- * the newer of the local and the replicated record takes precedence.
+ * <p>The cluster may already have a replicated record for that client. A different local backend is
+ * then an accident, and the replicated backend wins. The local backend wins only once the client
+ * has kept using it for {@link #SETTLE_TIME}.
+ *
+ * <p>If this class no longer remembers the assignment, the newer of the two records wins.
  */
 public final class RecentlyCreatedRecords {
   /**
@@ -51,8 +53,8 @@ public final class RecentlyCreatedRecords {
   }
 
   /**
-   * Remembers that this host deleted a client's record on purpose. If the client then gets a
-   * different backend, that backend is accepted instead of being reverted as an accidental change.
+   * Remembers that this host deleted a client's record on purpose. If this host then assigns the
+   * client a different backend, the new backend wins over the one in the replicated record.
    */
   public synchronized void onDeleted(SessionKey key, long atMs) {
     storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));

@@ -8,8 +8,9 @@ import io.ssyncd.table.TableView;
 import java.util.function.Predicate;
 
 /**
- * Lets the leader's polling code run on a standby. Forwards records that clients used recently, and
- * ignores deletions, clears and write-back requests.
+ * Adapts a standby's ingest queue to the interface that pollers use on the leader, so that the same
+ * pollers can run on a standby. Only records that clients have used recently are forwarded.
+ * Deletions, table flushes and requests to restore a re-created table are ignored.
  */
 public final class StandbyAdapter implements Intake {
   private final StandbyIntake target;
@@ -46,7 +47,7 @@ public final class StandbyAdapter implements Intake {
 
   @Override
   public void replaced() {
-    // A standby ignores the notification that a kernel table was re-created. The standby's regular
-    // writes refill the table, as does a promotion to leader.
+    // Nothing to do when a standby's kernel table is re-created. The table is refilled when the
+    // standby next writes the replicated records to its kernel, or when it becomes the leader.
   }
 }

@@ -8,9 +8,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Creates a dummy session that is written to Pound before a dump. If the dump lacks this session,
- * Pound has stopped sending session events. The last access is in 1970, so Pound's next expiry
- * sweep removes the session. Canary sessions from any member are never replicated.
+ * Creates a dummy session, the canary, that tests whether Pound still sends session events. ssyncd
+ * writes the canary to Pound before it requests a session dump. If Pound does not report the
+ * canary, Pound has stopped sending events.
+ *
+ * <p>The canary's last-access time is in 1970, so Pound's next expiry sweep removes it. Canaries
+ * are never replicated, regardless of which member wrote them.
  */
 final class CanarySession {
   /**

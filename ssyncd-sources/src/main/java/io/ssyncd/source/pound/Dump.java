@@ -30,8 +30,9 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
      */
     LIVE,
     /**
-     * The check was inconclusive: Pound sent only other sessions, or no dummy session could be
-     * written. A session that is missing from this dump may still exist.
+     * It is unknown whether Pound sends session events. Either ssyncd could not write its dummy
+     * test session before the dump, or Pound reported other sessions but not the dummy. A session
+     * that is missing from this dump may still exist.
      */
     UNPROVEN,
     /**

@@ -26,18 +26,22 @@ final class LoadedPoundConfigTracker {
   private static final long START_SLACK_MS = 100;
 
   /**
-   * A tolerance for a Pound worker that was forked by a monitor (parent) process. If pound.cfg
-   * changed at most this long after the worker's measured start time, Pound is assumed to have
-   * loaded the changed file. The tolerance covers the imprecision of that start time. It is small
-   * because the monitor reads pound.cfg before it forks.
+   * The tolerance for deciding which version of pound.cfg a forked Pound worker uses. If the file
+   * changed at most this long after the worker's measured start time, the worker is assumed to use
+   * the changed file.
+   *
+   * <p>The value covers only the error in measuring that start time, because the parent (monitor)
+   * process reads pound.cfg before it forks the worker.
    */
   private static final long FORK_SLACK_MS = 12;
 
   private final Optional<FarmConfigCache> cache;
-  private final Deque<ConfigVersion> versions =
-      new ArrayDeque<>(); // The remembered versions of pound.cfg are ordered newest first.
+  private final Deque<ConfigVersion> versions = new ArrayDeque<>();
 
-  /** Whether pound.cfg on disk still matches the newest remembered version. */
+  /**
+   * Whether pound.cfg on disk still matches the newest remembered version, which is the first
+   * element of {@link #versions}.
+   */
   private boolean newestIsCurrent;
 
   private @Nullable LoadedConfig last;

@@ -103,8 +103,9 @@ public final class MaintenanceLink {
   }
 
   /**
-   * Polls which services and backends operators have disabled in Pound. Called periodically on the
-   * leader. Does nothing until the replicated state has been written to this Pound.
+   * Reads which services and backends operators have disabled or enabled in Pound. Called
+   * periodically on the leader. Does nothing until ssyncd has restored the replicated sessions to
+   * the connected Pound process.
    */
   public void look() throws InterruptedException {
     PoundFarm farm = link.farm().running();
@@ -115,9 +116,9 @@ public final class MaintenanceLink {
     AppliedOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastProcess()))) {
-      // This Pound process has not received the saved list of disabled and enabled services and
-      // backends yet. Apply the list now, because reading Pound's state first would overwrite the
-      // list.
+      // The saved list of disabled and enabled services and backends has not been applied to this
+      // Pound process yet. Apply the list instead of polling Pound, because the poll result would
+      // replace the saved list.
       List<String> unused = bringAbout(farm);
       return;
     }

@@ -69,7 +69,10 @@ public final class Mirror {
     return Arrays.copyOf(buffer.array(), buffer.position());
   }
 
-  /** Returns the session if Pound reported it in or after the given dump, or null otherwise. */
+  /**
+   * Returns the session with the given key if Pound reported it during or after the session dump
+   * {@code since}. Returns null otherwise.
+   */
   public @Nullable HttpSession get(HttpKey key, Dump since) {
     Mirrored found = find(key);
     return found == null || found.dumpSequenceNumber() < since.generation()
@@ -77,7 +80,10 @@ public final class Mirror {
         : found.session();
   }
 
-  /** Returns the number of sessions that Pound reported in or after the given dump. */
+  /**
+   * Returns the number of sessions that Pound reported during or after the session dump {@code
+   * since}.
+   */
   public int size(Dump since) {
     int count = 0;
     PackedView.Cursor each = snapshotSessions().cursor();
@@ -166,6 +172,8 @@ public final class Mirror {
   /**
    * Stores a session that Pound reported, and returns the stored entry. Returns null if the session
    * is new and the capacity is reached.
+   *
+   * @param generation the sequence number of the most recently requested session dump
    */
   synchronized @Nullable Mirrored put(HttpSession session, long generation) {
     HttpKey key = session.key();

@@ -8,13 +8,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One session in the local copy of Pound's sessions ({@link Mirror}), with its replication state.
- * The lock of {@link PoundSource} guards {@link #reported} and {@link #notAdopted}, and their
- * setters write through to the mirror.
+ * That state consists of two optional versions of the session: {@link #reported}, the version that
+ * was last replicated, and {@link #notAdopted}, the version that the leader chose not to replicate.
+ * The lock of {@link PoundSource} guards both fields, and their setters also update the {@link
+ * Mirror}.
  *
- * <p>The encoding is {@code listener u32 | service u32 | n u8, key[n] | value | last replicated |
- * not adopted | generation i64}. A value is {@code backend u32 | n u8, address[n] | lastAccessMs
- * i64}. Each of the two replication state fields is {@code 0 u8} if absent, {@code 1 u8} if equal
- * to the session, and otherwise {@code 2 u8 | value}.
+ * <p>The binary encoding is:
+ *
+ * <ul>
+ *   <li>The key: {@code listener u32 | service u32 | n u8, key[n]}.
+ *   <li>The value: {@code backend u32 | n u8, address[n] | lastAccessMs i64}.
+ *   <li>The replicated version, then the skipped version. Each is {@code 0 u8} if absent, {@code 1
+ *       u8} if equal to the session, and otherwise {@code 2 u8 | value}.
+ *   <li>The sequence number of the latest requested session dump, as {@code i64}.
+ * </ul>
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -25,8 +25,8 @@ public record PeerProcess(long pid, long startTicks) {
   private static final long TICKS_PER_SECOND = 100;
 
   /**
-   * A Pound worker that starts within this time after its monitor (parent) process is assumed to be
-   * the original worker rather than a restarted one.
+   * The longest delay between the start of Pound's monitor (parent) process and the start of its
+   * first worker. A worker that starts later is assumed to have been restarted.
    */
   private static final long FIRST_WORKER_TICKS = 3 * TICKS_PER_SECOND;
 
@@ -78,11 +78,15 @@ public record PeerProcess(long pid, long startTicks) {
   }
 
   /**
-   * Estimates when Pound read pound.cfg, in clock ticks since boot.
+   * Estimates when Pound read pound.cfg, in clock ticks since boot. Pound runs as a monitor
+   * (parent) process that forks a worker.
    *
-   * <p>For the original worker, the result is the worker's start time. The monitor (parent) process
-   * can be older than the file, because a start script may write the file and then exec Pound. For
-   * a restarted worker, the result is the monitor's start time.
+   * <p>If the worker is the monitor's first one, the result is the worker's start time. The
+   * monitor's start time could be too early, because that process may have begun as a script that
+   * wrote pound.cfg and then executed Pound.
+   *
+   * <p>If the worker was restarted, the result is the monitor's start time, because a restarted
+   * worker does not read the file again.
    *
    * @param monitor the monitor's start time
    * @param worker the worker's start time

@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PoundConnection {
   /**
-   * The maximum size of one write. In tests, Pound 2.8a.15 accepted 40,000 frames in writes of this
-   * size, but never a frame that was split across writes.
+   * The maximum number of bytes in one write to Pound's socket. In tests, Pound 2.8a.15 accepted
+   * 40,000 frames that were sent in writes of this size. Each write must contain only whole frames,
+   * because Pound never accepted a frame that was split across two writes.
    */
   public static final int MAX_SEND = 32_000;
 
@@ -116,9 +117,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Records that ssyncd's writes to Pound caused no session events to be missed. Call this method
-   * only if Pound has processed all writes and no client changed a session meanwhile. The local
-   * copy of Pound's sessions then counts as complete ({@link #isTelling}) without a new dump.
+   * Declares that ssyncd has missed no session events, although Pound sends none while it processes
+   * ssyncd's writes. Call this method only if Pound has processed all writes and no client changed
+   * a session meanwhile. {@link #isTelling} then returns true without a new session dump.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
@@ -248,10 +249,11 @@ public final class PoundConnection {
   }
 
   /**
-   * Requests a dump and waits until it is complete. Waits first for any dump in progress.
+   * Requests a dump of Pound's sessions and waits until it is complete. Waits first for any dump in
+   * progress.
    *
-   * @param prove whether to write a dummy session first, to check that Pound sends events; if
-   *     false, Pound is not modified
+   * @param prove true to check that Pound sends session events, by writing a dummy session before
+   *     the dump; false to write nothing to Pound
    * @throws IOException if the connection closes, or there is no progress for {@link
    *     PoundLinkConfig#answerTimeout}
    */
@@ -297,8 +299,9 @@ public final class PoundConnection {
    */
   public void awaitTaken() throws IOException, InterruptedException {
     if (sender.awaitPoundReadAllData()) {
-      // Pause before sending the marker, a frame that Pound ignores, so that Pound does not read
-      // the marker in the same recv call as the preceding data.
+      // Send a marker, a frame that Pound ignores. Once Pound has read the marker, it has processed
+      // all earlier frames. Pause first, so that Pound does not read the marker and the earlier
+      // frames in one recv call.
       TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
       sender.awaitPoundReadAllData();

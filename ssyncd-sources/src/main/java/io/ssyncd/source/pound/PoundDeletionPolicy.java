@@ -13,7 +13,11 @@ import org.jspecify.annotations.Nullable;
  * deleted, because this balancer probably cannot reach the backends. Not thread-safe.
  */
 final class PoundDeletionPolicy {
-  /** Allows for rounding, because Pound's timestamps and the clock offset are in whole seconds. */
+  /**
+   * The tolerance for deciding whether a clock step made a session expire. It is one second,
+   * because Pound's timestamps and the wall clock's offset from cluster time are rounded to whole
+   * seconds.
+   */
   private static final long ROUNDING_MS = 1_000;
 
   private final PoundLink link;

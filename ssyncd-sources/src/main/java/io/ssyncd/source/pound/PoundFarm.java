@@ -218,8 +218,8 @@ public final class PoundFarm {
   }
 
   /**
-   * Converts a key from Pound's positional IDs to labels (stable IDs). Returns empty if its service
-   * is unknown.
+   * Converts a session key from pound.cfg positions to stable IDs (labels). Returns empty if
+   * pound.cfg has no sticky service at the key's position.
    */
   public Optional<HttpKey> labelled(HttpKey positions) {
     return Optional.ofNullable(
@@ -312,9 +312,11 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether a replicated session key can keep its service label (stable ID). True if the
-   * label is the service's preferred one, or if the label matches no service. False if the key uses
-   * pound.cfg positions instead of labels.
+   * Returns whether a replicated session's key can stay as it is, or must be migrated to its
+   * service's current stable ID (label).
+   *
+   * @return true if the key has that current ID or matches no service; false if the key identifies
+   *     its service by an alternative stable ID or by its position in pound.cfg
    */
   boolean isServiceLabelUpToDate(HttpKey key) {
     if (!key.isLabelled()) {

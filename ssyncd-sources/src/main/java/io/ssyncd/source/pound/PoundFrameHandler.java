@@ -133,8 +133,8 @@ final class PoundFrameHandler {
       global.incrementAndGet();
       return;
     }
-    // Pound dumps its sessions without a lock, so an expired session can arrive after its deletion
-    // event.
+    // Ignore a session that has already expired. Pound dumps its sessions without a lock, so a dump
+    // can include an expired session whose deletion Pound has already reported.
     if (farm.isExpired(session, clock)) {
       late.incrementAndGet();
       return;
@@ -164,9 +164,12 @@ final class PoundFrameHandler {
   }
 
   /**
-   * Tells the {@link ReadBackSchedule} whether Pound deleted a session early or because it expired.
-   * That schedule decides when to request the next session dump. An unknown session counts as
-   * expired, because ssyncd forgets written sessions once they expire.
+   * Tells the {@link ReadBackSchedule}, which times the next session dump, whether a session that
+   * Pound deleted had reached its TTL. A session of which ssyncd has no copy counts as expired,
+   * because ssyncd discards its copies of expired sessions.
+   *
+   * @param reported the session as Pound last reported it, or null
+   * @param written the session as ssyncd last wrote it to Pound, or null
    */
   private void recordDeletionAsEarlyOrExpired(
       @Nullable HttpSession reported, @Nullable HttpSession written) {

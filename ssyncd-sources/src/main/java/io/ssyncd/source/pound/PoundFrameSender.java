@@ -25,8 +25,8 @@ final class PoundFrameSender {
   private volatile long progressNanos = System.nanoTime();
 
   /**
-   * When the last ping was sent. The value equals the time of the last successful send ({@link
-   * #progressNanos}) until other data is sent. Guarded by {@link #sendLock}.
+   * When the last ping was sent. If this value equals {@link #progressNanos}, the time of the last
+   * successful send, then no data has been sent since that ping. Guarded by {@link #sendLock}.
    */
   private long pingNanos = progressNanos - 1;
 
@@ -169,8 +169,9 @@ final class PoundFrameSender {
   }
 
   /**
-   * Sends up to three control frames, such as a dump request or a ping. So few frames fit into the
-   * socket buffer unless Pound has stopped reading.
+   * Sends up to three control frames, such as a dump request or a ping. The call normally does not
+   * block, because these frames are small enough to fit into the socket buffer as long as Pound
+   * keeps reading.
    *
    * @param encoding writes the frames into the given buffer
    * @throws IOException if the connection closed, or the socket buffer stayed full for {@link

@@ -41,12 +41,13 @@ final class PoundGracefulClose {
   }
 
   /**
-   * Disconnects gracefully, and always closes the socket. Called on the reader thread. Usually
-   * takes about {@link PoundLinkConfig#drainQuiet}, and at most three times {@link
+   * Disconnects from Pound gracefully, and always closes the socket. Called on the reader thread.
+   * The call usually takes about {@link PoundLinkConfig#drainQuiet}, and at most three times {@link
    * PoundLinkConfig#closeTimeout}.
    *
-   * @param frameTruncated whether a frame was only partly sent; Pound would then read data from any
-   *     connection as the rest of that frame
+   * @param frameTruncated whether a frame was only partly sent. If so, this method sends nothing
+   *     more, because Pound would treat any further data, even from a new connection, as the rest
+   *     of that frame.
    */
   void close(PoundSocket first, boolean frameTruncated) {
     try (first) {

@@ -7,9 +7,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts Pound's session keys to replicated keys. Replicated keys normally use labels (stable
- * IDs). They use pound.cfg positions while any member runs a release without label support, or if
- * the farm's configuration is unknown.
+ * Converts Pound's session keys, which identify a service by its position in pound.cfg, to the keys
+ * of replicated sessions. Replicated keys normally identify the service by a stable ID (label)
+ * instead. They keep the positions while any member runs a release without stable IDs, or if the
+ * farm's configuration is unknown.
  */
 sealed interface PoundKeyScheme {
   /**

@@ -194,8 +194,10 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Rechecks a Pound that sends no session events, if the backoff has elapsed. Call periodically.
-   * Blocks while waiting for Pound, subject to {@link PoundLinkConfig#answerTimeout}.
+   * Checks whether a Pound that stopped sending session events has resumed. Call this method
+   * periodically; it does nothing until the delay between checks has elapsed. The check blocks
+   * until Pound responds, or until Pound has been unresponsive for {@link
+   * PoundLinkConfig#answerTimeout}.
    */
   public void askDeafAgain() {
     PoundConnection now = connection;
@@ -266,7 +268,8 @@ public final class PoundLink implements AutoCloseable {
     while (!closing) {
       boolean completedDump = false;
       try {
-        // The socket's path and expected owner come from pound.cfg, which was just read again.
+        // Read pound.cfg again before each connection attempt, because the file determines the
+        // socket's path and expected owner.
         farm.refresh();
         path = config.socket(farm.nameInPound());
         completedDump = readUntilDisconnected(PoundSocket.connect(path));
@@ -384,8 +387,10 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /**
-   * Removes the sessions that a dump lacks, but only if Pound was shown to send events. If the dump
-   * may be incomplete, only expired sessions are removed.
+   * Removes the sessions that are missing from Pound's dump from the local copy of Pound's
+   * sessions. Does so only if Pound was shown to send session events during the dump. If the dump
+   * ended by a timeout, it may be incomplete, so a missing session is removed only if it has also
+   * expired.
    */
   private void removeSessionsAbsentFromDump(Dump dump) {
     List<Mirrored> absent = List.of();

@@ -70,14 +70,16 @@ public record PoundLinkConfig(
    */
   public record BackOff(Duration least, Duration most) {
     /**
-     * The reconnect backoff, from 20 ms to 2 s. A killed Pound worker restarts within 10 to 30 ms,
-     * and listens for 2 s before it serves requests.
+     * The default backoff for reconnecting to Pound, from 20 ms to 2 s. The delays are short
+     * because a killed Pound worker restarts within 10 to 30 ms. The new worker listens for 2 s
+     * before it serves requests, so ssyncd can reconnect in that time.
      */
     public static final BackOff DEFAULT = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
 
     /**
-     * The backoff for probing a Pound that sends no session events, from 5 s to 60 s. At the
-     * maximum, Pound has time to expire the previous probe's test session.
+     * The backoff, from 5 s to 60 s, between checks of whether a Pound has resumed sending session
+     * events. Each check writes a dummy session to Pound. A delay of 60 s gives Pound time to
+     * expire that session before the next check.
      */
     public static final BackOff DEAF = new BackOff(Duration.ofSeconds(5), Duration.ofSeconds(60));
 

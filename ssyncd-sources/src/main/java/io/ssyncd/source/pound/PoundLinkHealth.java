@@ -113,9 +113,13 @@ final class PoundLinkHealth {
   }
 
   /**
-   * Builds the warning for a Pound that sends no session events. The warning advises {@code kill
-   * -9} only if a monitor process will replace the worker. Any other signal makes the worker delete
-   * Pound's control socket. For a Pound in another PID namespace (PID 0), the monitor is unknown.
+   * Builds the warning for a Pound that sends no session events.
+   *
+   * <p>If the worker has a monitor (parent) process that will restart it, the warning advises
+   * {@code kill -9}. Any other signal would make the worker delete Pound's control socket.
+   *
+   * <p>The warning advises restarting Pound if there is no monitor, or if the monitor is not
+   * visible because Pound runs in another PID namespace.
    */
   static Warning noEventsWarning(Path socket, PeerProcess worker) {
     String event = socket + ": Pound sends no session events, so its sessions are not replicated.";

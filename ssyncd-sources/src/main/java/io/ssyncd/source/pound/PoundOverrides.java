@@ -51,7 +51,11 @@ final class PoundOverrides {
     return complete;
   }
 
-  /** Computes the differences between Pound's current disabled flags and its pound.cfg. */
+  /**
+   * Returns the overrides that operators have made with poundctl. An override is a listener,
+   * service or backend that is disabled in the running Pound but enabled in pound.cfg, or the
+   * reverse.
+   */
   static PoundOverrides fromDisabledFlags(PoundFarm farm, Map<ComponentPosition, Boolean> state) {
     Map<StableComponentId, Boolean> changes = new LinkedHashMap<>();
     state.forEach(

@@ -63,8 +63,9 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns how many deletions were discarded because a service lost all its sessions or the clock
-   * stepped.
+   * Returns how many of Pound's session deletions were deliberately not replicated. That happens if
+   * a service loses all its sessions at once, or if a clock step may have made Pound expire a
+   * session early.
    */
   long discardedCount() {
     return discardedCount;
@@ -94,7 +95,10 @@ final class PoundPendingDeletions {
     return true;
   }
 
-  /** Counts a session deletion that the caller discarded without ever adding it to this object. */
+  /**
+   * Increments {@link #discardedCount()} for a session deletion that the caller decided not to
+   * replicate, and that was therefore never pending.
+   */
   void incrementDiscardedCount() {
     discardedCount++;
   }

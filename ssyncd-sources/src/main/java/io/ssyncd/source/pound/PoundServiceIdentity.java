@@ -33,11 +33,12 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string that identifies a service, and whose hash can serve as the service's label (stable
-   * ID).
+   * A string that identifies a service, and whose hash can serve as the service's stable ID
+   * (label).
    *
-   * @param yieldsToUnnamedService true for the request rules of a named service. If a service
-   *     without a name has the same rules, that service gets the label.
+   * @param yieldsToUnnamedService true if the string consists of the request matching rules, such
+   *     as URL patterns, of a service that has a name. If an unnamed service has the same rules,
+   *     the unnamed service gets this stable ID.
    */
   record LabelCandidate(String text, boolean yieldsToUnnamedService) {
     static LabelCandidate ofNormalPrecedence(String text) {

@@ -47,9 +47,9 @@ public final class PoundSource implements SessionSource {
   private @Nullable StandbySessionPublisher standby;
 
   /**
-   * The offset of this host's wall clock from cluster time when a clock step last triggered a
-   * rewrite of all sessions to Pound. Comparing it with the current offset prevents two rewrites
-   * for the same clock step. Only the worker thread uses this field.
+   * Prevents one step of the wall clock from triggering two rewrites of all sessions to Pound.
+   * Holds the wall clock's offset from cluster time when the last rewrite was requested, or empty
+   * if no rewrite is needed. Only the worker thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
 
@@ -92,8 +92,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns false with {@code http.adopt = never}, because only client activity on the leader is
-   * replicated in that case.
+   * Returns whether a standby may replicate the sessions that clients use on its own Pound. Returns
+   * false with the setting {@code http.adopt = never}, which restricts replication to client
+   * activity on the leader.
    */
   @Override
   public boolean supportsStandby() {
@@ -164,8 +165,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns whether this source may publish the sessions of the given Pound process. If Pound was
-   * restarted, requests once that the replicated sessions be written to the new process.
+   * Returns whether this source may submit the sessions of the given Pound process for replication.
+   * Returns false for a restarted Pound, which lacks the replicated sessions. The first call after
+   * a restart also requests that those sessions be restored to the new process.
    */
   private boolean acceptProcessOrReportRestart(PeerProcess process) {
     Intake to;
@@ -189,8 +191,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Publishes the differences between Pound and the replicated state. Does nothing without a usable
-   * session dump, because the next dump triggers the comparison.
+   * Submits for replication each of Pound's sessions that is missing or older in the replicated
+   * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
+   * events. The next completed dump then triggers this comparison.
    */
   private void publishDifferencesIfReady() {
     PoundConnection now = link.currentConnection();
@@ -254,12 +257,12 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Publishes each of Pound's sessions for which the replicated state has no version or an older
-   * version. Deletes nothing.
+   * Submits for replication each of Pound's sessions that is missing or older in the replicated
+   * state. Deletes nothing.
    *
-   * <p>Sessions that Pound last reported before the given dump are skipped, because Pound may have
-   * deleted them since. They can still be in ssyncd's cache if that dump was not known to be
-   * complete. If Pound does still have such a session, the session's next event publishes it.
+   * <p>The sessions come from ssyncd's local copy of Pound's sessions. A session that Pound last
+   * reported before the given dump is skipped, because Pound may have deleted it. If the session
+   * still exists, it is replicated when Pound next reports it.
    *
    * @param sinceDump the sequence number of a session dump
    */
@@ -339,8 +342,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * After a forward step of the clock, makes the leader rewrite all sessions to Pound as if Pound
-   * had restarted. Acts once per step.
+   * Requests that the leader rewrite all sessions to Pound after a large forward step of the wall
+   * clock, because Pound would otherwise expire them early. The request is handled like a restart
+   * of Pound, and is made only once per clock step.
    */
   private void requestRewriteAfterClockStep() {
     if (!link.timestampConverter().needsSessionRewriteAfterClockStep()) {
@@ -416,8 +420,9 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns the ingest queue if this source is publishing and Pound is connected and sending
-   * session events; otherwise null. Without session events, no session may be deleted or expired.
+   * Returns the ingest queue, through which changes are submitted to the Raft log. Returns null if
+   * this source is not replicating, or if Pound is disconnected or sends no session events. Without
+   * events, ssyncd cannot tell which sessions are in use, so it must not delete or expire any.
    */
   private @Nullable Intake ingestQueueIfPublishing() {
     PoundConnection now = link.currentConnection();

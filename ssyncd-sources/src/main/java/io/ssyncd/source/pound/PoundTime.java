@@ -15,8 +15,9 @@ public final class PoundTime {
   private static final int MAX_PAST_OFFSETS = 8;
 
   /**
-   * The smallest difference between the wall clock and cluster time that is corrected. A session
-   * timestamp that is ahead by less than this tolerance does not count as being in the future.
+   * The tolerance for comparing a session timestamp with cluster time. A timestamp counts as being
+   * in the future only if it is ahead by more than this. The value equals the smallest wall-clock
+   * step that ssyncd corrects.
    */
   private static final long TOLERANCE_MS = HostClock.LEAST_JUMP.toMillis();
 
@@ -30,8 +31,8 @@ public final class PoundTime {
   private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
 
   /**
-   * The smallest offset of the wall clock from cluster time since ssyncd last rewrote all sessions
-   * to Pound. The current offset minus this value is how far the clock has stepped forward.
+   * The lowest value of (wall clock minus cluster time) since ssyncd last rewrote all sessions to
+   * Pound. If the current difference is higher, the wall clock has stepped forward by the excess.
    */
   private long lowestOffsetMs;
 
@@ -56,9 +57,10 @@ public final class PoundTime {
   }
 
   /**
-   * Converts a session's timestamp from Pound's clock to cluster time, normally with the current
-   * clock offset. If the result would lie in the future, Pound took the timestamp before the clock
-   * stepped back. A remembered earlier offset is then used instead.
+   * Converts a session's timestamp from Pound's clock to cluster time, by subtracting the wall
+   * clock's current offset from cluster time. A result in the future shows that Pound recorded the
+   * timestamp before the wall clock stepped back. In that case, an offset from before the step is
+   * subtracted instead.
    */
   synchronized HttpSession toClusterTime(HttpSession session) {
     long error = clockOffsetMs();
@@ -91,9 +93,10 @@ public final class PoundTime {
   }
 
   /**
-   * Returns the session with its last-access time moved back by the size of the wall clock's
-   * forward step. After such a step, Pound sees its sessions as older by that amount. The time is
-   * unchanged if the step is too small for {@link #needsSessionRewriteAfterClockStep}.
+   * Returns a copy of the session that looks as old as it does to Pound after the wall clock has
+   * stepped forward. The copy's last-access time is earlier by the size of the step. Returns the
+   * session unchanged if the step is too small to require rewriting the sessions; see {@link
+   * #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession backdateByForwardClockStep(HttpSession session) {
     return shiftLastAccess(session, -forwardClockStepRequiringRewriteMs());
@@ -111,10 +114,11 @@ public final class PoundTime {
   }
 
   /**
-   * Records that all sessions were rewritten to Pound.
+   * Records that all sessions were rewritten to Pound, which compensates for all earlier forward
+   * steps of the wall clock.
    *
-   * @param errorAtStartMs the value of {@link #clockOffsetMs} before the write, so that a clock
-   *     step during the write is detected
+   * @param errorAtStartMs the value of {@link #clockOffsetMs} when the rewrite started. Using the
+   *     value from the start ensures that a clock step during the rewrite is still detected.
    */
   public synchronized void markSessionsRewritten(long errorAtStartMs) {
     lowestOffsetMs = errorAtStartMs;

@@ -17,17 +17,18 @@ final class ProcessBinding {
    * @param written the process to which sessions were last written, or null
    */
   void selectProcessToReplicate(@Nullable PeerProcess connected, @Nullable PeerProcess written) {
-    // Normally, select the Pound process that received the replicated sessions. If the connected
-    // process was already reported as a restarted Pound, select that process, even if writing to it
-    // failed. This avoids reporting the same restart twice.
+    // Normally, select the Pound process to which ssyncd wrote the replicated sessions. The
+    // exception is a connected process whose restart has already been reported. Select that process
+    // even if the write to it failed, so that its restart is not reported a second time.
     boolean alreadyReported = connected != null && connected.equals(reportedAsReplacement);
     bound = written == null || alreadyReported ? connected : written;
   }
 
   /**
-   * Returns whether the given Pound process is the one that {@link #selectProcessToReplicate}
-   * selected for replication. False means that Pound was restarted. This method then remembers the
-   * new process, and the caller must report the restart.
+   * Returns whether the given Pound process is the one whose sessions are being replicated, as
+   * chosen by {@link #selectProcessToReplicate}. Any other process means that Pound was restarted.
+   * In that case, this method remembers the new process and returns false, and the caller must
+   * report the restart.
    */
   boolean checkProcessAndRememberRestart(PeerProcess process) {
     if (process.equals(bound)) {

@@ -19,9 +19,10 @@ final class ReadBackSchedule {
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * A standby requests a session dump to verify its writes when the sessions written since the last
-   * dump reach a quarter of Pound's total. At that ratio, the dump costs Pound far less time than
-   * the writes did.
+   * Determines when a standby verifies its writes by requesting a session dump from Pound. A
+   * routine dump requires that Pound's total number of sessions is at most about this many times
+   * the number written since the last dump. The dump then costs Pound far less time than the writes
+   * did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
@@ -38,8 +39,9 @@ final class ReadBackSchedule {
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
   /**
-   * Pound removes expired sessions every 60 to 120 s, depending on its {@code Alive} setting; see
-   * thr_timer in Pound's svc.c.
+   * A lower bound for the time between two of Pound's sweeps, which remove expired sessions. Pound
+   * sweeps every 60 to 120 s, depending on its {@code Alive} setting; see thr_timer in Pound's
+   * svc.c.
    */
   private static final Duration EARLIEST_NEXT_SWEEP = Duration.ofSeconds(55);
 

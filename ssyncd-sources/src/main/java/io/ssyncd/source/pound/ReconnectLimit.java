@@ -23,7 +23,10 @@ final class ReconnectLimit {
    */
   private long pauseNanos;
 
-  /** Returns whether to reconnect now, and if so doubles the pause before the next time. */
+  /**
+   * Returns whether a reconnection is allowed now. Each allowed reconnection doubles the minimum
+   * delay before the next one. The delay is reset after a long period without reconnections.
+   */
   boolean tryAcquire(long nowNanos) {
     long sinceNanos = nowNanos - lastNanos;
     if (pauseNanos == 0 || sinceNanos >= BACKOFF_RESET_NANOS) {

@@ -49,12 +49,14 @@ public final class SentSessions {
   }
 
   /**
-   * Removes expired sessions from this set and from the local copy of Pound's sessions, once enough
-   * sessions have been added. This is needed because Pound does not report most deletions that
-   * happen during a write. The amortised cost per added session is constant.
+   * Removes expired sessions from this set and from the local copy of Pound's sessions. This
+   * cleanup is needed because Pound does not report most deletions that happen while ssyncd writes
+   * to it. The cleanup runs only after enough sessions have been added, so its amortised cost per
+   * session is constant.
    *
-   * <p>Call this method only on the thread that writes to a standby's Pound. A leader must keep the
-   * expired sessions until the next dump, after which it replicates their deletion.
+   * <p>Call this method only on a standby, on the thread that writes to Pound. A leader must keep
+   * the expired sessions until Pound's next session dump, after which the leader replicates their
+   * deletion.
    */
   public void removeExpiredSessionsIfDue() {
     if (addedSincePruning >= Math.max(MIN_ADDED_PER_PRUNING, (size() + reported.size()) / 4)) {

@@ -22,7 +22,7 @@ final class SessionChangePublisher {
   enum State {
     /** Ingest is stopped, and nothing is published. */
     STOPPED,
-    /** The publisher is waiting for a dump of Pound's sessions. */
+    /** Publishing is paused until Pound has sent a dump of all its sessions. */
     WAITING,
     /** Each session change is published. */
     REPORTING,
@@ -59,8 +59,8 @@ final class SessionChangePublisher {
   /**
    * Restarts or stops the publishing of session changes.
    *
-   * <p>A queue that differs from the previous one means that this member has just become leader. In
-   * that case, {@code http.adopt} decides whether Pound's existing sessions are replicated.
+   * <p>Passing a new ingest queue means that this member has just become leader. The setting {@code
+   * http.adopt} then decides whether the sessions that Pound already holds are replicated.
    *
    * @param to the ingest queue to publish to, or null to stop
    */
@@ -83,8 +83,9 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Called when the ingest queue has space again. Earlier changes may have been lost, so
-   * uncommitted deletions are scheduled again.
+   * Called when the ingest queue, which feeds the Raft log, has space again after an overflow. The
+   * overflow may have dropped session deletions, so all uncommitted deletions are marked for
+   * resubmission.
    */
   void onCapacityAvailable() {
     if (state == State.OVERFLOWED) {
@@ -110,19 +111,18 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Returns the key format of published sessions, which uses either stable IDs or pound.cfg
-   * positions.
+   * Returns how the keys of published sessions identify a service: by an ID that survives
+   * reordering of pound.cfg, or by its position in that file.
    */
   PoundKeyScheme keyScheme() {
     return keyScheme;
   }
 
   /**
-   * Returns whether session changes are being published and publishing has not been restarted since
-   * the caller obtained the given ID.
+   * Returns whether publishing is active and has not been restarted since the given run began.
    *
-   * @param sinceRun the ID that {@link #startPublishing} returned; each {@link #reset} invalidates
-   *     earlier IDs
+   * @param sinceRun the run ID that {@link #startPublishing} returned; each {@link #reset}
+   *     invalidates earlier IDs
    */
   boolean isPublishingRunActive(long sinceRun) {
     return runId == sinceRun && state == State.REPORTING;
@@ -240,15 +240,17 @@ final class SessionChangePublisher {
     }
     long moved = now.lastAccessMs() - before.lastAccessMs();
     if (before.backend() != now.backend()) {
-      // The session's backend has changed. Always publish that for a live event. Publish a session
-      // from a dump only if it is strictly newer, because timestamps within the same second cannot
-      // be ordered.
+      // The session now has a different backend than its last replicated version. If Pound reported
+      // this as a live event, always publish it. If the session comes from a dump of all sessions,
+      // publish it only if its last-access time is later. Equal times do not show which version is
+      // newer, because their resolution is one second.
       return !dumping || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
-    // Publish a new last-access time only if it has advanced by the throttling interval. For a live
-    // event, also publish a time that went back by that much, because the previous time may come
-    // from a clock that was ahead.
+    // Throttle updates: publish only if the last-access time has advanced by at least the interval.
+    // A live event (as opposed to a session dump) is also published if its time has moved back by
+    // at least the interval. In that case, the last replicated time may have come from a clock that
+    // was ahead.
     return moved >= interval || !dumping && moved <= -interval;
   }
 
@@ -309,11 +311,13 @@ final class SessionChangePublisher {
 
   /**
    * Moves a replicated session to a new key, by publishing it under the new key and deleting the
-   * old key. If an update of the session is awaiting commit, the updated version is moved. If a
-   * deletion is awaiting commit, only the old key is deleted. A deletion that is still delayed, and
-   * thus unpublished, does not affect the move.
+   * old key.
    *
-   * @param local the session with the indexes that the local Pound uses
+   * <p>Uncommitted changes of the session are respected. After a submitted update, the updated
+   * version is moved. After a submitted deletion, nothing is published under the new key. A
+   * deletion that has not been submitted yet is ignored.
+   *
+   * @param local the same session, with the service and backend indexes of the local Pound
    * @param alreadyReplicated whether the replicated state already has an equally recent or newer
    *     session under the new key
    * @return false if the ingest queue is full

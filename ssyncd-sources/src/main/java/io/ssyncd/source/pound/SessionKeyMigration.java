@@ -6,20 +6,22 @@ import io.ssyncd.table.TableView;
 import java.util.List;
 
 /**
- * Moves replicated sessions to the keys that result from the current stable IDs (labels) of the
- * farm's services. This affects sessions that were stored or saved before labels existed, and
- * sessions of renamed services.
+ * Updates outdated keys of replicated sessions. A key contains a service ID (label) that is derived
+ * from the service's definition in pound.cfg. The key is outdated if the service was renamed, or if
+ * the session was stored before ssyncd used such IDs.
  */
 final class SessionKeyMigration {
   /** Callback that moves one replicated session from its outdated key to its current key. */
   @FunctionalInterface
   interface SessionMoveCallback {
     /**
-     * Replaces session {@code from} with session {@code to}, and returns whether to continue.
+     * Replaces the replicated session {@code from}, which has an outdated key, with {@code to},
+     * which has the current key.
      *
-     * @param local the session with the indexes that the local Pound uses
+     * @param local the same session, with the service and backend indexes of the local Pound
      * @param alreadyReplicated whether the replicated state already has an equally recent or newer
      *     session under the new key
+     * @return false to stop migrating further sessions
      */
     boolean move(HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated);
   }

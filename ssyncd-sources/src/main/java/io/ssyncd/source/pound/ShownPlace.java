@@ -6,16 +6,19 @@ import io.ssyncd.session.HttpSession;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the output fields that describe a session's location: its listener, service and backend.
- * The fields use the indexes and names of this host's Pound, or the replicated numbers if the local
- * Pound has no match. Scripts depend on the field names.
+ * Builds the command output fields that show a session's listener, service and backend. If this
+ * host's Pound has the service or backend, the fields show its local index and name. Otherwise they
+ * show the IDs from the replicated session. Scripts depend on the field names.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
 public final class ShownPlace {
   private ShownPlace() {}
 
-  /** Returns the service fields for a session whose service does not exist in this host's Pound. */
+  /**
+   * Returns the command output fields that identify a session's service, for a service that this
+   * host's Pound does not have.
+   */
   public static Fields elsewhere(HttpKey key) {
     return service(
         key.listener(),
@@ -25,7 +28,10 @@ public final class ShownPlace {
         false);
   }
 
-  /** Returns the backend fields for a session whose backend does not exist in this host's Pound. */
+  /**
+   * Returns the command output fields that identify a session's backend, for a backend that this
+   * host's Pound does not have.
+   */
   public static Fields elsewhere(HttpSession session) {
     return backend(session, 0, false);
   }
@@ -42,8 +48,11 @@ public final class ShownPlace {
   }
 
   /**
-   * Returns the output fields for a service. The port is null if it is unknown, and the name is
-   * null if it is empty.
+   * Returns the command output fields that identify a Pound service.
+   *
+   * @param port the listener's port, or null if it is unknown
+   * @param name the service's name; an empty name is output as null
+   * @param here whether this host's Pound has the service
    */
   public static Fields service(
       long listener, long service, @Nullable Long port, String name, boolean here) {
@@ -61,9 +70,10 @@ public final class ShownPlace {
   }
 
   /**
-   * Returns the output fields for a session's backend.
+   * Returns the command output fields that identify a session's backend.
    *
    * @param port 0 if the backend has no port, as with a UNIX socket or a redirect
+   * @param here whether this host's Pound has the backend
    */
   public static Fields backend(HttpSession session, long port, boolean here) {
     return Fields.of(

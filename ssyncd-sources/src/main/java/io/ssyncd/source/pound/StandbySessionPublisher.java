@@ -6,13 +6,15 @@ import io.ssyncd.source.polled.RecentlyCreatedRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes the session changes that clients cause in a standby's Pound, but not those that ssyncd
- * itself wrote.
+ * Publishes the session changes that clients cause in a standby's Pound. Sessions that ssyncd
+ * itself wrote to Pound are not published.
  *
- * <p>Pound sends no events for sessions that ssyncd writes, so every live event comes from a
- * client. Pound can drop a client's event while ssyncd is writing. A session in a dump is therefore
- * also published if it differs both from Pound's last report and from the version that ssyncd
- * wrote.
+ * <p>Every live event from Pound is a client's change, because Pound sends no events for ssyncd's
+ * writes.
+ *
+ * <p>Pound can lose a client's event while ssyncd is writing. To find such changes, this class also
+ * inspects dumps of all sessions. A dumped session is published if it differs both from the version
+ * that Pound last reported and from the version that ssyncd wrote.
  *
  * <p>Guarded by the lock of {@link PoundSource}.
  */
@@ -31,9 +33,8 @@ final class StandbySessionPublisher {
       RecentlyCreatedRecords created) {
     this.link = link;
     this.intake = intake;
-    // Round the time at which this member became a standby down to a whole second, because it is
-    // compared with session timestamps, which have one-second resolution. Both use the cluster's
-    // common clock.
+    // sinceMs is the time at which this member became a standby. Round it down to a whole second,
+    // because it is compared with Pound's session timestamps, which have one-second resolution.
     this.sinceMs = sinceMs / 1000 * 1000;
     this.keyScheme = keyScheme;
     this.created = created;
@@ -62,9 +63,9 @@ final class StandbySessionPublisher {
     if (mirrored.versionBeforeLastEvent() == null && sent == null) {
       created.onCreated(replicatedForm.key(), session.lastAccessMs());
     }
-    // Publish every update of a session that was recently created on this standby, without the
-    // usual rate limit. Otherwise the session in this standby's Pound would stay newer than the
-    // replicated version.
+    // Bypass the update rate limit for a session that a client recently created on this standby. A
+    // skipped update would leave the replicated session older than the copy in this standby's
+    // Pound.
     if (created.wasCreatedRecently(replicatedForm.key(), session.lastAccessMs())
         || shouldPublish(mirrored)) {
       intake.offer(replicatedForm);

@@ -3,13 +3,13 @@ package io.ssyncd.source.pound;
 import java.time.Duration;
 
 /**
- * Throttles the replication of a session's last-access time. Stickiness needs that time only to
- * within a fraction of the service's TTL. Without throttling, 100,000 busy sessions would cause
- * 100,000 changes per second.
+ * Throttles the replication of a session's last-access time to one update per interval. The
+ * interval is a fraction of the service's TTL, which is precise enough for stickiness. Without
+ * throttling, 100,000 busy sessions would cause 100,000 changes per second.
  *
  * <p>If the TTL is known, the interval is capped at half of the TTL or one second, whichever is
- * longer. Otherwise a new leader, which knows only the replicated time, could let a busy session
- * expire.
+ * longer. Without that cap, the replicated time could become so old that a new leader would expire
+ * a busy session.
  *
  * @param least the minimum interval between replicated updates of a session
  * @param fraction the divisor of the TTL that gives the interval, such as 20 for one twentieth; at

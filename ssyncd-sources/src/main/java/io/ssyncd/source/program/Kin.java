@@ -13,9 +13,11 @@ public final class Kin {
   private final ProcessTracker tracker = new ProcessTracker();
 
   /**
-   * Adds the marker variable to the builder's environment. Also removes the variables of
-   * sd_notify(3), because systemd accepts notifications from the daemon only and logs a warning for
-   * all others.
+   * Adds an environment variable by which the started process and its descendants can be found
+   * later.
+   *
+   * <p>Also removes the sd_notify(3) variables. systemd accepts notifications only from the ssyncd
+   * daemon, and would log a warning if a child process sent one.
    */
   public ProcessBuilder mark(ProcessBuilder builder) {
     tracker.addMarkerTo(builder.environment());

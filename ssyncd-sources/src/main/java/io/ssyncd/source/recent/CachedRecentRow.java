@@ -58,25 +58,26 @@ final class CachedRecentRow {
   }
 
   /**
-   * Replaces the replicated entry that this kernel row represents with a newer version. The kernel
-   * is not changed.
+   * Remembers a newer version of the replicated entry from which ssyncd wrote this row. Only the
+   * cache changes; nothing is written to the kernel.
    */
   void updateWrittenEntry(RecentEntry entry) {
     written = entry;
   }
 
   /**
-   * Lets the kernel's timestamp decide when this row expires. Until this call, a row that ssyncd
-   * wrote may instead expire by the older timestamp of its replicated entry.
+   * Stops ssyncd from expiring this row itself. Before this call, ssyncd may remove a row that it
+   * wrote as soon as the original replicated entry expires. Afterwards, only the row's timestamp in
+   * the kernel counts.
    */
   void useKernelTimestampForExpiry() {
     hasWriteTimestamp = false;
   }
 
   /**
-   * Returns the replicated entry that was written into this row, if the row's timestamp is still
-   * the time of that write. Returns null if the kernel restored the original timestamp, or a client
-   * packet has refreshed the row.
+   * Returns the replicated entry from which ssyncd wrote this row, but only if the kernel stamped
+   * the row with the time of that write. Returns null if the row has the entry's original
+   * timestamp, or if a client packet has since refreshed the row.
    */
   @Nullable RecentEntry writtenEntryIfKernelTimestampIsTooNew(JiffiesWidth width) {
     return hasWriteTimestamp && isUnusedSinceWrite(width) ? written : null;
@@ -105,9 +106,11 @@ final class CachedRecentRow {
   }
 
   /**
-   * Converts a changed kernel row to an entry for replication. An unpatched kernel stamps a row
-   * that ssyncd writes with the time of the write. Those timestamps are replaced here with the
-   * original ones from the written entry.
+   * Converts a changed kernel row to an entry for replication.
+   *
+   * <p>The row may still contain timestamps from when ssyncd restored it, because the stock
+   * xt_recent module records the time of a write as a packet time. The result has the client's
+   * original packet times in their place.
    *
    * @param now the row as just read from the kernel
    */

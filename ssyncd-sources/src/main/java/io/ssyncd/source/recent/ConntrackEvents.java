@@ -6,7 +6,6 @@ import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.source.program.Kin;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,16 +23,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs {@code conntrack -E -e NEW} and treats any output as a hint that the xt_recent tables may
- * have changed. Only flows in this network namespace are seen. The output is not parsed, and at
- * most 8 KB are read every 20 ms. Beyond that, conntrack blocks and loses events, which is harmless
- * because the tables are also polled.
+ * Runs {@code conntrack -E -e NEW} to learn about new network flows in this network namespace. Any
+ * output is a hint that the xt_recent tables may have changed. Thread-safe; callers never block.
  *
- * <p>If conntrack exits, it is restarted with a backoff from one second to one minute. It needs
- * CAP_NET_ADMIN and the kernel module nf_conntrack_netlink. A world-writable program is not run;
- * see {@link ProgramFile}. A process that ignores SIGTERM is killed, as are its descendants; see
- * {@link Kin}. If the daemon is killed, conntrack exits at the next event because its pipe is
- * broken. Thread-safe; callers never block.
+ * <p>The output is not parsed, and at most 8 KB are read every 20 ms. At higher rates, conntrack
+ * blocks and loses events. That is harmless, because the tables are also polled.
+ *
+ * <p>conntrack needs CAP_NET_ADMIN and the kernel module nf_conntrack_netlink. It is not run if its
+ * file is world-writable; see {@link ProgramFile}.
+ *
+ * <p>If conntrack exits, it is restarted with a backoff from one second to one minute. If it
+ * ignores SIGTERM when stopped, it is killed together with its descendants. If the daemon is
+ * killed, conntrack exits at the next event because its pipe is broken.
  */
 final class ConntrackEvents {
   /** The maximum number of bytes per read of conntrack's output. */
@@ -47,8 +48,8 @@ final class ConntrackEvents {
   private static final long BACKOFF_RESET_NANOS = TimeUnit.MINUTES.toNanos(1);
 
   /**
-   * Output within this time after the start may be an error message. Later output shows that
-   * conntrack works.
+   * The length of conntrack's startup period. Output during this period may be an error message, so
+   * only later output proves that conntrack works.
    */
   private static final long STARTUP_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(5);
 

@@ -13,14 +13,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Relates the kernel's jiffies counter to this host's clocks. Jiffies follow CLOCK_MONOTONIC, so
- * the offset between the two is calibrated once and then only verified and refined. Each reading of
- * the counter gives an upper bound for the time at which that jiffy started, and the lowest bound
- * from many readings is accurate to 0.2 ms. Deriving the offset from a kernel constant or the boot
- * time is not accurate enough: errors of 252, 144 and -4 ms were observed.
+ * Converts between the kernel's tick counter (jiffies) and this host's clocks. Thread-safe.
  *
- * <p>Thread-safe. A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the
- * first call and a minute after a clock jump.
+ * <p>Jiffies advance at the same rate as CLOCK_MONOTONIC, so this class measures the offset between
+ * the two once and then only verifies and refines it. To measure the offset, it reads the counter
+ * many times and keeps the reading that is closest to the start of a tick. The result is accurate
+ * to 0.2 ms. Deriving the offset from a kernel constant or the boot time instead gave errors of
+ * 252, 144 and -4 ms.
+ *
+ * <p>A call takes up to 0.2 ms. Calibration takes 20 to 350 ms, and happens on the first call and a
+ * minute after a clock jump.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -29,28 +31,30 @@ public final class JiffiesClock {
   static final int READINGS = 50;
 
   /**
-   * The tolerance for the jiffies counter lagging behind its calibrated value. A lag of more than
-   * one tick plus this tolerance suggests a clock jump.
+   * How far, beyond one tick, the kernel's jiffies counter may lag behind the value that the
+   * calibration predicts. A larger lag suggests a clock jump.
    */
   private static final long MAX_LAG_NANOS = 50_000_000;
 
   /**
-   * The clock is recalibrated when all readings have lagged for this long. A virtual machine on a
-   * busy host can lag for seconds without a clock jump.
+   * The clock is recalibrated once the kernel's jiffies counter has been behind its predicted value
+   * for this long. Shorter lags are ignored, because a virtual machine on a busy host can lag for
+   * seconds without a clock jump.
    */
   private static final Duration MAX_LAG_DURATION = Duration.ofMinutes(1);
 
   /**
-   * A counter that does not advance for this long is not live; it may be a static copy of the file.
-   * A real counter was seen to stall for 20 ms in a virtual machine on a busy host.
+   * If the jiffies counter does not advance for this long, its source is rejected, because it may
+   * be a static copy of /proc/timer_list. The timeout is far above the 20 ms stall that was
+   * observed in a virtual machine on a busy host.
    */
   private static final long STALL_TIMEOUT_NANOS = 500_000_000;
 
   private static final int CONFIRM_READINGS = 3;
 
   /**
-   * The maximum number of attempts to read the monotonic clock and the wall clock without a
-   * scheduling delay in between.
+   * The maximum number of attempts to read the monotonic clock and the wall clock at nearly the
+   * same instant. An attempt is repeated if the thread was delayed between the reads.
    */
   private static final int MOMENT_READINGS = 10;
 
@@ -133,8 +137,9 @@ public final class JiffiesClock {
   }
 
   /**
-   * Returns the conversion error in nanoseconds that the last calibration found, excluding the
-   * rounding to a tick. Empty before the first calibration.
+   * Returns the estimated error of converting jiffies to clock time, in nanoseconds, as measured by
+   * the last calibration. The error from rounding to whole ticks is not included. Returns empty
+   * before the first calibration.
    */
   public OptionalLong errorNanos() {
     long known = errorNanos;
@@ -163,8 +168,9 @@ public final class JiffiesClock {
   }
 
   /**
-   * Rethrows a read failure as an interrupt if the thread was interrupted. An interrupt closes the
-   * reader's channel, which is no fault of the kernel's clock.
+   * Throws {@link InterruptedException} if this thread was interrupted. An interrupt closes the
+   * file from which the jiffies counter is read, and the resulting I/O error must not be reported
+   * as an unreadable counter.
    */
   private static void throwIfInterrupted(IOException failure) throws InterruptedException {
     if (Thread.interrupted()) {
@@ -220,17 +226,18 @@ public final class JiffiesClock {
         beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateFirstJiffyStartNanos(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
-        // The jiffies counter advanced between the previous reading and this one, so a tick started
-        // in that interval. The length of the interval is an upper bound for the calibration error.
+        // A new tick started between the previous reading of the jiffies counter and this one. The
+        // tick's start time is therefore known to within the time between the two readings, which
+        // limits the calibration error.
         result.errorNanos = Math.min(result.errorNanos, next.nanos() - lastReadStartNanos);
       }
       last = next;
       lastReadStartNanos = readStartNanos;
     }
     awaitTick(reader, first);
-    // In a virtual machine on a busy host, the jiffies counter can lag and distort the calibration.
-    // To estimate that error, compare the clock offsets that the first and the second half of the
-    // readings yield.
+    // The first and the second half of the readings each give an estimate of the offset between
+    // jiffies and System.nanoTime(). The estimates differ if the jiffies counter lagged, as it can
+    // in a busy virtual machine. Report at least that difference as the calibration error.
     result.errorNanos = Math.max(result.errorNanos, Math.abs(beginOfFirstHalf - beginOfSecondHalf));
     return result;
   }
@@ -307,9 +314,9 @@ public final class JiffiesClock {
             return true;
           }
         }
-        // The jiffies counter lags behind its calibrated value. Recalibrate only once the lag has
-        // lasted for maxLagDuration, because calibrating during a temporary lag would produce a
-        // wrong clock offset.
+        // The jiffies counter is behind the value that the calibration predicts. Keep the
+        // calibration until the lag has lasted for maxLagDuration, because recalibrating during a
+        // temporary lag would measure a wrong offset.
         return observedNanos - inTimeNanos < maxLagDuration.toNanos();
       } catch (IOException e) {
         throwIfInterrupted(e);

@@ -52,10 +52,12 @@ public final class JiffiesMoment {
   }
 
   /**
-   * Returns the last value that was read from the kernel's jiffies counter, up to 0.1 s before this
-   * instant. Timestamps that the kernel assigns from now on are never below this value. The value
-   * lags behind the extrapolated {@link #jiffies} if the timekeeping CPU is idle or descheduled, as
-   * in virtual machines.
+   * Returns the value of the kernel's jiffies counter when it was last actually read, at most 0.1 s
+   * before this instant. The kernel never assigns a smaller timestamp afterwards.
+   *
+   * <p>In contrast, {@link #jiffies} is extrapolated from the monotonic clock. It can be ahead of
+   * the real counter while the CPU that updates the counter is idle or descheduled, as in virtual
+   * machines.
    */
   public long observed() {
     return observed;

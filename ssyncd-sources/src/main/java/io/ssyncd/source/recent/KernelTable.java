@@ -36,8 +36,8 @@ public final class KernelTable {
   private TableFiles.@Nullable Sight handle;
 
   /**
-   * The leadership check (fence) of the term in which this member last wrote the table as leader.
-   * Null if this member never wrote the table as leader.
+   * A check that passes only during the Raft term in which this member, as leader, last wrote the
+   * kernel table. Null if this member has never written the table as leader.
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
@@ -57,9 +57,10 @@ public final class KernelTable {
   }
 
   /**
-   * Checks whether the kernel table was re-created, and opens a handle on the current table. Rows
-   * missing from a re-created table were lost by accident, whereas rows missing from the same table
-   * were deleted.
+   * Checks whether the kernel has destroyed and re-created the xt_recent table since the previous
+   * call, and keeps the current table's file open for the next check. Callers need this to
+   * interpret missing rows: rows lost in a re-creation must be restored, whereas other missing rows
+   * count as deleted.
    *
    * @return true if the table was re-created, so that the cached rows are invalid
    * @throws java.nio.file.NoSuchFileException if the table does not exist; a later call detects its
@@ -156,10 +157,11 @@ public final class KernelTable {
   }
 
   /**
-   * Records that {@code entry} was written to a kernel that cannot restore timestamps. The row
-   * carries the time of the write, so rules match it for longer than they should.
+   * Records that ssyncd wrote {@code entry} to a kernel that cannot restore the entry's original
+   * timestamps. The kernel stamps the row with the current time instead, so iptables rules keep
+   * matching the row after the entry should have expired.
    *
-   * @param row the row as written, without hits that packets may have added since
+   * @param row the row as written, without timestamps that packets may have added since
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
@@ -168,11 +170,12 @@ public final class KernelTable {
   }
 
   /**
-   * Returns the entries whose rows carry the time of a write instead of their original time, and
-   * that no packet has refreshed.
+   * Returns the restored entries that look too recent to the kernel, because it stamped their rows
+   * with the time at which ssyncd wrote them. Entries whose rows a packet has since refreshed are
+   * omitted.
    *
-   * @param untilMs includes only entries last seen at or before this wall-clock time in
-   *     milliseconds
+   * @param untilMs only entries whose original last-seen time is at or before this wall-clock time,
+   *     in milliseconds, are returned
    */
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
@@ -186,8 +189,8 @@ public final class KernelTable {
   }
 
   /**
-   * Associates a row that ssyncd wrote earlier with {@code entry}, which is a newer replicated
-   * entry for the same address.
+   * Updates the cache with a newer version of a replicated entry that ssyncd has already written to
+   * the kernel. Nothing is written to the kernel.
    */
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
@@ -197,11 +200,12 @@ public final class KernelTable {
   }
 
   /**
-   * Leaves the expiry of this row to the kernel. Called when a client packet has refreshed the row,
-   * or the row is gone.
+   * Stops ssyncd from expiring this address's row itself. Called when a client packet has refreshed
+   * the row, or the row is gone.
    *
-   * <p>Before this call, ssyncd itself removes a row that it wrote once the replicated entry
-   * expires, because the kernel knows only the later time of the write.
+   * <p>A row that ssyncd restored can look newer to the kernel than it is, because it carries the
+   * time of the write. Until this call, ssyncd therefore removes the row when the original
+   * replicated entry expires.
    */
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);

@@ -93,9 +93,11 @@ public final class KernelTables {
   }
 
   /**
-   * Returns the expiry cutoff in wall-clock milliseconds: entries with the given lifetime that were
-   * last seen at or before it have expired. Returns {@link Long#MIN_VALUE} if the clock recently
-   * stepped forward, because entries then appear older than they are.
+   * Returns the current wall-clock time minus the given lifetime, in milliseconds. An entry that
+   * was last seen at or before that cutoff has expired.
+   *
+   * <p>If the clock was set forward within the last lifetime, entries appear older than they are.
+   * This method then returns {@link Long#MIN_VALUE}, so that no entry expires.
    */
   public long overUntil(Duration life) {
     long now = wall.millis();

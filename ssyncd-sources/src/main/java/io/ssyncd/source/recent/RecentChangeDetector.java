@@ -35,9 +35,11 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Publishes the deletion of rows that disappeared from an xt_recent table shortly before the
-   * kernel destroyed the table. Rows that were lost with the table itself must not be passed,
-   * because they are restored instead.
+   * Publishes the deletion of rows that were already missing from an xt_recent table before the
+   * kernel destroyed that table.
+   *
+   * @param before the addresses of those rows. It must not include rows that vanished only through
+   *     the table's destruction, because ssyncd restores those.
    */
   static void publishDeletionsForDestroyedTable(
       KernelTable table, List<RecentAddress> before, Reporter reporter) {
@@ -61,9 +63,9 @@ final class RecentChangeDetector {
   /**
    * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether this is the first scan of the table since polling started. If so, rows
-   *     that have disappeared from the kernel since this leader wrote the table are also published
-   *     as deletions.
+   * @param first whether this is the table's first scan since polling started. The first scan also
+   *     publishes the deletion of rows that have left the kernel since this member, as leader,
+   *     wrote the table.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
@@ -108,8 +110,8 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Returns whether the row is a leftover of an entry that was deleted from the replicated state
-   * while another member was leader.
+   * Returns whether the cluster deleted this entry after the client's last packet. Such an entry is
+   * a stale row in the local kernel, left from a time when another member was leader.
    */
   private boolean isLeftoverOfDeletedEntry(RecentEntry entry)
       throws IOException, InterruptedException {
@@ -123,8 +125,9 @@ final class RecentChangeDetector {
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
-      // Reset the miss counters so that the deletions of these rows are published again. They may
-      // have been published before polling was restarted, but never committed.
+      // Reset each row's count of scans that missed it, because a deletion is published only when
+      // that count reaches its threshold. The deletion must be published again, since an attempt
+      // before polling restarted may never have been committed.
       absent.forEach(gone -> gone.missedScans = 0);
       return publishMissingRowDeletions(absent);
     }
@@ -188,8 +191,9 @@ final class RecentChangeDetector {
   }
 
   /**
-   * Publishes the deletion of rows that an operator, a rule or table overflow removed. The rows
-   * stay cached until the deletion is committed, so that a concurrent write does not restore them.
+   * Publishes the deletion of rows that have disappeared from the kernel table, because an operator
+   * or an iptables rule removed them or the full table evicted them. The rows stay cached until the
+   * deletion is committed, so that ssyncd does not write them back to the kernel in the meantime.
    */
   private boolean publishMissingRowDeletions(List<CachedRecentRow> absent) {
     boolean changed = false;

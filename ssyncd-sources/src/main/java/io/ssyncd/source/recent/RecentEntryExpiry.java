@@ -10,11 +10,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Deletes expired xt_recent entries from the replicated state if the kernel does not hold them.
- * Such entries were either never written because they had already expired, or were removed from the
- * kernel on expiry. Only existing tables whose policy sets a lifetime are checked. An entry that
- * the kernel still holds stays until the kernel drops it. Each poller has its own instance; not
- * thread-safe.
+ * Deletes expired xt_recent entries from the replicated state, but only once they are absent from
+ * the local kernel table. An expired entry is absent if it was removed on expiry, or was too old to
+ * be written at all.
+ *
+ * <p>Only existing tables with a configured entry lifetime are checked. Each poller has its own
+ * instance; not thread-safe.
  */
 final class RecentEntryExpiry {
   /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */

@@ -246,8 +246,8 @@ final class RecentPoller implements Runnable {
         try {
           scanTable(tables.table(name), () -> {});
         } catch (InterruptedException e) {
-          // This method runs in the middle of reading another table. Set the interrupt flag again,
-          // so that the other read is aborted too and the polling thread exits.
+          // This scan is nested inside the scan of a larger table. Restore the interrupt flag, so
+          // that the outer scan is aborted too and the polling thread exits.
           Thread.currentThread().interrupt();
           return;
         }
@@ -290,7 +290,9 @@ final class RecentPoller implements Runnable {
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       if (table.isKernelTableDestroyed()) {
-        tableTracker.markTableListStale(); // The table was destroyed during the read.
+        // The read failed because the kernel destroyed the table, so reschedule the scan without a
+        // warning.
+        tableTracker.markTableListStale();
         schedule.busy(name, System.nanoTime());
         return;
       }

@@ -64,9 +64,9 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Starts polling on a standby, to report the entries that packets create or refresh there. This
-   * mode has separate counters and warnings, because those of {@link #status} describe the leader's
-   * ingest.
+   * Starts polling on a standby, to report the entries that client packets create or refresh in the
+   * standby's kernel. Standby polling keeps its own counters and warnings, because {@link #status}
+   * describes only the polling done as leader.
    */
   @Override
   public synchronized void startStandby(StandbyIntake intake, long sinceMs) {
@@ -103,9 +103,9 @@ public final class RecentSource implements SessionSource {
   }
 
   /**
-   * Replicates that an operator emptied an xt_recent table in the kernel. The table's replicated
-   * entries are deleted, and its pending changes are discarded. The caller must hold the table's
-   * lock. Does nothing if this source is stopped.
+   * Called after an operator has emptied an xt_recent table in the kernel. Deletes the table's
+   * replicated entries and discards its pending changes. The caller must hold the table's lock.
+   * Does nothing if this source is stopped.
    */
   public synchronized void cleared(String table) {
     RecentPoller current = poller;

@@ -52,8 +52,8 @@ final class RecentTableTracker {
   }
 
   /**
-   * Lists the tables, at most once per scan interval unless invalidated. Returns whether the set of
-   * tables changed.
+   * Lists the xt_recent tables again if the scan interval has passed or {@link #markTableListStale}
+   * was called. Returns whether the set of tables changed.
    */
   boolean refreshTableList(long now) {
     if (!stale && now - listedAt < tables.config().interval().toNanos()) {
@@ -75,7 +75,10 @@ final class RecentTableTracker {
     return changed;
   }
 
-  /** Returns whether a table that has replicated entries has appeared since the previous call. */
+  /**
+   * Returns whether an xt_recent table has appeared in the kernel since the previous call and needs
+   * its replicated entries restored. Clears that indication.
+   */
   boolean getAndClearTableReappearedFlag() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;

@@ -10,8 +10,9 @@ import java.util.Arrays;
  */
 public final class RowView {
   /**
-   * The maximum number of timestamps per row. The kernel counts them in 16 bits (8 before Linux
-   * 6.11), and one more may appear only as {@code last_seen}.
+   * The maximum number of timestamps per row: 65,536 from the kernel's ring buffer, plus one for
+   * the separate {@code last_seen} field. The kernel uses a 16-bit counter for the ring buffer (8
+   * bits before Linux 6.11).
    */
   static final int MAX_STAMPS = (1 << 16) + 1;
 
@@ -84,9 +85,11 @@ public final class RowView {
   }
 
   /**
-   * Orders the row's timestamps from oldest to newest. Also appends {@code lastSeen} if it is newer
-   * than all of them. That happens when a ring buffer of the maximum size has just wrapped around,
-   * because the kernel then omits the newest timestamp from the list.
+   * Orders the row's timestamps from oldest to newest, and appends {@code lastSeen} if it is newer
+   * than all of them.
+   *
+   * <p>The kernel keeps the timestamps in a ring buffer. When a buffer of the maximum size has just
+   * wrapped around, the kernel prints the newest timestamp only in the {@code last_seen} field.
    *
    * @param index the ring buffer slot that the kernel writes next
    * @param lastSeen the row's {@code last_seen} field

@@ -30,12 +30,15 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
   /** How many hits are written per entry on a kernel that cannot restore timestamps. */
   public enum Hits {
     /**
-     * Restores each xt_recent entry with one packet timestamp (hit). Restored hits all get the
-     * current time, so several hits that were really days apart could make a rate-limit rule block
-     * the client.
+     * Restores each xt_recent entry with only one packet timestamp (hit). This is the safe choice
+     * for rate-limit rules: the kernel gives every restored hit the current time, so several old
+     * hits would look like a burst and could block the client.
      */
     PRESENCE,
-    /** Writes as many hits as the entry had, all with the current time. */
+    /**
+     * Restores each xt_recent entry with its original number of packet timestamps (hits). The
+     * kernel gives all of them the current time.
+     */
     REPLAY
   }
 }

@@ -14,9 +14,9 @@ import org.slf4j.LoggerFactory;
  * @param version the module's version; empty for the stock module, which has none
  * @param sourceVersion identifies the module's build; empty if the kernel does not provide it
  * @param entriesPerTable the capacity of a table; further entries silently evict the oldest
- * @param stampsPerEntry the minimum number of timestamps per entry, which the kernel rounds up to a
- *     power of two; empty if each table is sized by the largest hit count of its rules, or 32
- *     without one
+ * @param stampsPerEntry the module parameter {@code ip_pkt_list_tot}: the minimum number of
+ *     timestamps per entry, which the kernel rounds up to a power of two. If empty, the kernel uses
+ *     the largest {@code --hitcount} of the table's rules, or 32 if no rule has one.
  */
 public record XtRecentModule(
     String version, String sourceVersion, OptionalInt entriesPerTable, OptionalInt stampsPerEntry) {

@@ -11,7 +11,7 @@ enum FarmKind {
   HTTP(80),
   /** An nftables map, which identifies a client by its address. */
   NFT(81),
-  /** One xt_recent table for each backend, which identifies a client by its address. */
+  /** One xt_recent table per backend holds the IP addresses of that backend's clients. */
   RECENT(82);
 
   private final int port;

@@ -82,9 +82,11 @@ final class MishapCheck {
   }
 
   /**
-   * Waits until all members report the injected faults, or until the cluster has recovered from
-   * transient faults. A timeout does not fail the test. A member then still reports a healthy
-   * cluster, and {@link #checkFailoverIfStatusIsHealthy} verifies that report with a failover.
+   * Waits until no member reports a healthy status, or until the cluster has recovered from
+   * transient faults.
+   *
+   * <p>A timeout does not fail the test. It means that some member still reports a healthy status,
+   * which {@link #checkFailoverIfStatusIsHealthy} then verifies by forcing a failover.
    */
   private static void awaitDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {

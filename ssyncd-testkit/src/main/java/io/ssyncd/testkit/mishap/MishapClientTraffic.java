@@ -232,8 +232,9 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Sends the client's request on the thread pool. A failure needs no handling, because {@link
-   * #interruptions} measures it as a gap between responses.
+   * Sends the client's request on the thread pool. Failures are ignored here, because the {@link
+   * ServiceInterruptionTracker} already detects an outage from the time between successful
+   * responses.
    */
   private void requestInBackground(Client client) {
     requests.execute(() -> sendRequest(client));
@@ -289,7 +290,7 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   /**
-   * Formats the number of backend changes, in total and by record kind, such as {@code 17 {http=12,
+   * Formats the number of backend changes, in total and by farm type, such as {@code 17 {http=12,
    * nft=5}}.
    */
   static String formatBackendChangeCounts(List<BackendChange> moves) {

@@ -12,8 +12,10 @@ import java.util.concurrent.atomic.AtomicInteger;
  * This is needed because all daemons on the test machine have the process name {@code ssyncd}.
  *
  * <p>The idle process starts when the daemon sets its process name, and exits with the daemon.
- * Tracking the daemon's command line would not work: keepalived would see the daemon before it has
- * replaced a stale track file.
+ *
+ * <p>keepalived cannot track the daemon's command line instead. The command line is visible as soon
+ * as the JVM starts, while keepalived's track file may still hold a stale value from the daemon's
+ * previous run.
  */
 final class ProcessAlias {
   private static final long POLL_MILLIS = 10;
@@ -35,8 +37,8 @@ final class ProcessAlias {
   }
 
   /**
-   * Starts a background thread that runs the alias process from the time the daemon is named {@code
-   * ssyncd} until the daemon exits.
+   * Starts a background thread that waits until the daemon has set its process name to {@code
+   * ssyncd}. The thread then runs the idle process that keepalived tracks, until the daemon exits.
    */
   void startTracking(ProcessHandle daemon) {
     Thread thread = new Thread(() -> runAliasUntilExit(daemon), "alias-" + name);

@@ -24,7 +24,10 @@ public final class ConfiguredRecordKinds {
     factories.forEach(factory -> all.put(factory.kind(), factory));
   }
 
-  /** Returns the factory for a record kind, or null if the kind is not configured. */
+  /**
+   * Returns the factory that creates the readers and writers of local records for a record kind, or
+   * null if the kind is not configured.
+   */
   public @Nullable EndpointFactory endpointFactoryFor(Kind kind) {
     return all.get(kind);
   }

@@ -27,7 +27,7 @@ public enum ControlAccessRole {
    */
   SECRETS;
 
-  /** The commands that never change state, whatever their arguments. */
+  /** The commands that are read-only, regardless of their arguments. */
   private static final Set<String> READ_ONLY_COMMANDS =
       Set.of(
           "count",
@@ -47,7 +47,10 @@ public enum ControlAccessRole {
           "top",
           "watch");
 
-  /** Returns the configuration key that names this role's Unix group. */
+  /**
+   * Returns the configuration key, such as {@code control.viewers}, that sets the Unix group for
+   * this access role.
+   */
   public String configKey() {
     return "control." + lowerCaseName();
   }

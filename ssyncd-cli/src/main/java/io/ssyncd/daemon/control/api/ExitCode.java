@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control.api;
 
 /**
- * The exit codes of {@code ssyncdctl} and {@code ssyncd}. Codes from 64 upwards follow sysexits.h;
- * the low codes report cluster health or an empty search.
+ * The exit codes of {@code ssyncdctl} and {@code ssyncd}. Codes from 64 upwards follow sysexits.h.
+ * Codes below 64 report the cluster's health, or that a search found nothing.
  */
 public final class ExitCode {
   /** The command succeeded. For {@code status} and {@code health}, the cluster is healthy. */

@@ -16,10 +16,12 @@ import org.jspecify.annotations.Nullable;
  * Converts records and their keys to JSON. Services and backends are named as in the local proxy's
  * configuration where possible.
  *
- * <p>The output may contain secret session keys, so use {@link SecretRedactor} for output to a
- * client. The JSON field {@code name} holds an alias that is safe to show in place of a secret key.
+ * <p>This class does not hide secret session keys, so output to a client must go through {@link
+ * SecretRedactor}. The JSON field {@code name} holds an alias that is safe to show in place of a
+ * secret key.
  *
- * @param localView maps replicated records to the local proxy's services and backends
+ * @param localView looks up a replicated record's service and backend in the local proxy's
+ *     configuration
  */
 public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localView) {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
@@ -57,16 +59,17 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the opaque alias that reports show in place of a session key. The alias is the same
-   * whether the key refers to its Pound service by label or by position in pound.cfg.
+   * Returns the opaque alias that reports show in place of a session key. A key may identify its
+   * Pound service by name or by position in pound.cfg; both forms get the same alias.
    */
   public String keyAlias(SessionKey key) {
     return KeyName.of(localView.here(key).orElse(key));
   }
 
   /**
-   * Returns the fields that identify the record's listener and service. Uses the local proxy's
-   * configuration if it has the service, and the replicated values otherwise.
+   * Returns the JSON fields that identify the record's Pound listener and service. If the service
+   * is configured in the local proxy, the fields come from that configuration. Otherwise they come
+   * from the replicated record.
    */
   public Fields serviceFields(SessionKey key) {
     Fields localFields = localView.part(key);
@@ -83,8 +86,9 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the fields that identify the record's backend. Uses the local proxy's configuration if
-   * it has the backend, and the replicated values otherwise.
+   * Returns the JSON fields that identify the record's backend. If the backend is configured in the
+   * local proxy, the fields come from that configuration. Otherwise they come from the replicated
+   * record.
    */
   public Fields backendFields(SessionRecord record) {
     Fields localFields = localView.target(record);

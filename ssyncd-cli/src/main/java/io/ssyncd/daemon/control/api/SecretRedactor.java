@@ -146,15 +146,15 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns whether a session matches a search. A secret key never matches for an unauthorized
-   * client.
+   * Returns whether the search may report this session as a match. A secret session key is never
+   * reported to an unauthorized client.
    *
    * @param equal whether the search text equals the session key
    */
   public boolean isMatchVisibleToClient(SessionKey key, boolean equal) {
-    // The response tells the client whether the search skipped any secret key. Set that flag for
-    // non-matching secret keys too. Otherwise the flag would tell an unauthorized client that it
-    // had guessed a key correctly.
+    // The response has a flag that tells the client that secret keys were excluded from the search.
+    // Set the flag whether or not the secret key equals the search text. If only a match set the
+    // flag, an unauthorized client could use it to confirm a guessed key.
     if ((equal || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;
@@ -173,10 +173,11 @@ public final class SecretRedactor {
   }
 
   /**
-   * Returns a function that converts a checksum of the replicated state to the text that this
-   * client may see. A real checksum could confirm a guessed session key. The function therefore
-   * returns an opaque alias if the state contains secret keys that the client may not see. Aliases
-   * are stable until the daemon restarts.
+   * Returns a function that formats a checksum of the replicated state for this client.
+   *
+   * <p>If the state contains secret session keys that the client may not see, the function replaces
+   * the checksum with an opaque alias. The real checksum would let the client confirm a guessed
+   * key. A checksum keeps the same alias until the daemon restarts.
    */
   public UnaryOperator<String> digestFormatter(TableView table) {
     return hasKeysForbiddenToClient(table)

@@ -62,8 +62,8 @@ public final class DigestJson {
   }
 
   /**
-   * Returns the exit code of {@code ssyncdctl digest}. If no digests differ but a member could not
-   * be compared, the code means "try again".
+   * Returns the exit code of {@code ssyncdctl digest}. The code is {@link ExitCode#TRY_AGAIN} if no
+   * digests differ but at least one member could not be compared.
    */
   public static int exitCode(DigestReport report) {
     if (report.differs()) {

@@ -75,8 +75,9 @@ public final class StatusJson {
 
   /**
    * Returns the exit code of {@code ssyncdctl status} and {@code health}. The code depends on
-   * whether a quorum exists and on this member's warnings. Those warnings also cover the other
-   * members, because every member warns about any member that is unreachable, lagging or not ready.
+   * whether a quorum exists and on the warnings that this member reports. The code reflects the
+   * whole cluster, because this member also warns about other members that are unreachable, lagging
+   * or not ready.
    */
   public static int exitCode(NodeStatus status) {
     if (!status.quorum()) {

@@ -69,8 +69,8 @@ record ChangeFilter(
   }
 
   /**
-   * Returns whether a bulk change, such as a clear, matches this filter. The key or address
-   * criterion is ignored.
+   * Returns whether a change to many records at once, such as a clear, matches this filter. The
+   * filter's search term (a session key or client address) is ignored for such changes.
    *
    * @param name the affected farm or table, or null if all records of the kind are affected
    */

@@ -30,9 +30,13 @@ import org.jspecify.annotations.Nullable;
  * change is a JSON item with the fields {@code index} (the log index) and {@code op} (put, delete,
  * clear or restored).
  *
- * <p>An item without a change carries only the log index. Such an item is sent for a log entry that
- * does not match the client's filter, and as a heartbeat every {@link #HEARTBEAT_INTERVAL}. One
- * such item also notifies the client if its search skipped secret session keys.
+ * <p>The stream also contains items that have a log index but no {@code op}. Such an item is sent:
+ *
+ * <ul>
+ *   <li>for a log entry that does not match the client's filter;
+ *   <li>as a heartbeat every {@link #HEARTBEAT_INTERVAL};
+ *   <li>once, to notify the client that its search skipped secret session keys.
+ * </ul>
  *
  * <p>A client that falls more than {@value #MAX_QUEUED_CHANGES} changes behind receives an error
  * and is disconnected.
@@ -59,9 +63,9 @@ final class ChangeStream implements TableListener {
    *
    * @param filter selects the changes to send
    * @param redactor hides secret session keys
-   * @param existsUnderOtherKey tests whether a deleted session still exists under a new key; such a
-   *     deletion is not sent. A key changes, for example, when it switches from the Pound service's
-   *     position in pound.cfg to the service's label.
+   * @param existsUnderOtherKey tests whether a deleted session was only moved to a new key, in
+   *     which case the deletion is not sent. This happens, for example, when the old key identified
+   *     the Pound service by its position in pound.cfg and the new key identifies it by name.
    */
   ChangeStream(
       ChangeFilter filter, SecretRedactor redactor, Predicate<SessionKey> existsUnderOtherKey) {
@@ -84,8 +88,8 @@ final class ChangeStream implements TableListener {
     }
 
     /**
-     * Returns how many changes this log entry counts as towards the queue limit: one for the entry,
-     * plus one for each of its mutations.
+     * Returns how much of the client's queue capacity this change uses: one unit for the log entry,
+     * plus one unit for each record mutation in the entry.
      */
     int weightTowardsQueueLimit() {
       return 1 + extractMutations(entry).size();

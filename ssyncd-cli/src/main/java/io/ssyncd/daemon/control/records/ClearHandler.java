@@ -16,8 +16,9 @@ import java.io.IOException;
 import java.util.SortedMap;
 
 /**
- * Handles the {@code clear} request, which deletes replicated records. The response field {@code
- * emptied} counts the records that were also removed from this host's tables.
+ * Handles the {@code clear} request, which deletes replicated records. The request may also remove
+ * records from this host's own tables. The response field {@code emptied} counts those local
+ * removals.
  */
 public final class ClearHandler implements ControlHandler {
   private final SyncNode node;

@@ -79,8 +79,8 @@ public final class FindAndHistoryHandlers {
   }
 
   /**
-   * Returns the exit code of a search. An empty result gives "no permission" instead of "not found"
-   * if secret keys were skipped.
+   * Returns the exit code of a search. If nothing was found but secret session keys were excluded
+   * from the search, the code is "no permission" instead of "not found".
    */
   private static int exitCode(List<?> found, SecretRedactor redactor) {
     if (!found.isEmpty()) {

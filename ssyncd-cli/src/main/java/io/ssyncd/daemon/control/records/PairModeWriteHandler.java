@@ -75,9 +75,14 @@ public final class PairModeWriteHandler implements ControlHandler {
   }
 
   /**
-   * Returns whether the write request has nothing to do. That is the case if the request covers
-   * whole record kinds rather than one farm or table, and those kinds have neither records nor
-   * running replication.
+   * Returns whether the write request has nothing to do. That is the case if all of the following
+   * hold:
+   *
+   * <ul>
+   *   <li>The request names no single farm or table.
+   *   <li>There are no records of the requested kinds.
+   *   <li>Replication is not running for those kinds.
+   * </ul>
    */
   private boolean hasNothingToWrite(WriteRequest writeRequest) {
     return writeRequest.scope() == null

@@ -77,9 +77,11 @@ public final class PurgeHandler implements ControlHandler {
   }
 
   /**
-   * Returns the kernel tables and maps that keep their entries after a purge, because ssyncd cannot
-   * delete from them. The response lists them for the operator. Pound also keeps purged sessions
-   * until they expire, but its farms are not listed, because the manual documents this.
+   * Returns the kernel tables and maps from which ssyncd cannot delete the purged entries, so that
+   * the response can list them for the operator.
+   *
+   * <p>Pound farms are not included, although Pound also keeps purged sessions until they expire.
+   * The manual documents that limitation.
    */
   private static List<Scope> findTablesThatKeepPurgedEntries(
       PurgeReport report, ConfiguredRecordKinds kinds) {

@@ -39,13 +39,13 @@ final class RecordDisplayOrder {
   }
 
   /**
-   * A record together with its sort keys.
+   * A record together with the values by which it is sorted.
    *
    * @param name the alias that is shown in place of a secret session key, or null if the key itself
    *     is shown
-   * @param key the record's key, normalized to identify the Pound service as the local pound.cfg
-   *     does. Normalizing keeps the order consistent, because a replicated key may use either the
-   *     service's label or its position.
+   * @param key the record's key, rewritten to identify the Pound service as the local pound.cfg
+   *     does. Replicated keys may identify one service by name or by position, and would otherwise
+   *     sort inconsistently.
    */
   private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
       implements Comparable<SortableRecord> {
@@ -88,8 +88,9 @@ final class RecordDisplayOrder {
   /** Groups records by Pound service or by table, in display order. No group is empty. */
   static Collection<List<SessionRecord>> groupByService(
       Collection<SessionRecord> records, RecordJsonConverter json) {
-    // First group the records by the service identifier that they store. The second pass then needs
-    // only one lookup in the local proxy configuration per group, instead of one per session.
+    // Group the records in two passes. This first pass groups them by the service identifier stored
+    // in each record. The second pass looks up each identifier in the local proxy configuration,
+    // which then costs one lookup per group instead of one per session.
     Map<ServiceKey, List<SessionRecord>> byStoredService = new HashMap<>();
     for (SessionRecord record : records) {
       SessionKey key = record.key();

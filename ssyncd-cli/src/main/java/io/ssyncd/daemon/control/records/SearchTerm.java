@@ -107,8 +107,8 @@ final class SearchTerm {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
-    // Skip the permission check for secret session keys if the search text is an IP address. A
-    // secret key consists of Base64 credentials, so it can never equal an IP address.
+    // A search for an IP address needs no permission to see secret session keys. Secret keys are
+    // Base64 credentials, so an IP address can never match one.
     return address != null ? equal : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
   }
 

@@ -59,9 +59,9 @@ public final class StartStopHandlers {
    */
   private void commitAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    // Look in the replicated state to find out whether this record kind is already being
-    // replicated. The state of the local connections to Pound and the kernel would be misleading,
-    // because they open and close with a delay.
+    // Use the replicated state to find out whether this record kind is already being replicated.
+    // Checking the local connections to Pound and the kernel would be unreliable, because they open
+    // or close only some time after a start or stop command.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterRequestWaiter.await(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));

@@ -40,8 +40,8 @@ public final class WriteHandler implements ControlHandler {
   }
 
   /**
-   * Parses the request. The flag {@code all} adds every record kind of this daemon, including kinds
-   * that ssyncdctl does not know.
+   * Parses a {@code write} request. If the request field {@code all} is true, the write covers
+   * every record kind configured in this daemon, even kinds that an older ssyncdctl does not know.
    */
   static WriteRequest parseRequest(ObjectNode request, ConfiguredRecordKinds localKinds) {
     Set<Kind> kinds = EnumSet.noneOf(Kind.class);

@@ -108,7 +108,10 @@ public final class ControlSocket implements AutoCloseable {
     this(ControlAccessRole.GROUP, path, mode, group, requests, REQUEST_TIMEOUT, STALL_TIMEOUT);
   }
 
-  /** Opens the additional socket of a role, accessible to the given Unix group. */
+  /**
+   * Opens a control socket in addition to the main one. Members of the given Unix group may connect
+   * to it, and get the access level {@code role}.
+   */
   ControlSocket(
       ControlAccessRole role, Path control, String group, ControlRequestDispatcher requests)
       throws IOException {
@@ -182,8 +185,8 @@ public final class ControlSocket implements AutoCloseable {
       if (line.isEmpty()) {
         return;
       }
-      // If the connection limit was exceeded when this connection was accepted, check the limit
-      // again. Other clients may have disconnected in the meantime.
+      // Refuse the client only if the connection limit was exceeded at accept time, is still
+      // exceeded now, and no long-running stream can be closed to free a slot.
       if (!withinLimit && !isWithinConnectionLimit() && !evictOldestStream()) {
         connection.sendError(
             ExitCode.TRY_AGAIN,

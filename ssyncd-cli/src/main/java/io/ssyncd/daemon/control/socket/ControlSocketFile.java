@@ -45,8 +45,9 @@ final class ControlSocketFile {
    * @param role the access level that the socket grants
    * @param path the socket path; a missing directory is created and a stale socket is replaced
    * @param mode the socket's permissions
-   * @param group the group that owns the socket, or empty for the daemon's group; with the role
-   *     {@code GROUP}, it also owns a newly created directory
+   * @param group the Unix group that owns the socket, or empty for the daemon's group. For the main
+   *     socket (role {@code GROUP}), this group also owns the socket's directory if this method
+   *     creates the directory.
    * @throws IOException if the path is not a socket, or a running daemon uses the path
    */
   static ServerSocketChannel listen(
@@ -144,9 +145,9 @@ final class ControlSocketFile {
   }
 
   /**
-   * Lets all users enter the socket's directory (o+x), if the daemon owns the directory. Group
-   * permissions on the directory are not enough, because the control sockets inside belong to
-   * several Unix groups. Each socket's own mode still restricts access.
+   * Lets all users enter the socket's directory (o+x), if the daemon owns the directory. The
+   * directory holds sockets for several Unix groups but can belong to only one group, so group
+   * permissions are not enough. Each socket's own mode still restricts access.
    */
   private static void makeDirectoryTraversable(Path socket, ControlAccessRole role)
       throws IOException {
@@ -156,7 +157,8 @@ final class ControlSocketFile {
     }
     if (!Files.getOwner(directory).equals(Files.getOwner(Path.of("/proc/self")))) {
       // The daemon does not own the socket's directory, so leave the directory's permissions
-      // unchanged. A later check logs a warning if the socket's group cannot enter the directory.
+      // unchanged. If the socket's Unix group cannot enter the directory, warnIfGroupCannotReach
+      // logs a warning later.
       return;
     }
     int mode = (int) Files.getAttribute(directory, "unix:mode") & ~FILE_TYPE;

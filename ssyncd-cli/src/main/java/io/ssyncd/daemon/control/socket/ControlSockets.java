@@ -57,8 +57,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
       try {
         ControlSocketFile.removeStale(role.socketPath(mainSocketPath));
       } catch (IOException e) {
-        // Only log the failure to remove a leftover socket file. The daemon does not need this
-        // path, because no Unix group is configured for the socket's access role.
+        // The leftover socket file could not be removed. A log message is enough, because no Unix
+        // group is configured for this socket, so the daemon will not listen on this path.
         log.warn("{}", e.getMessage());
       }
     }
@@ -71,7 +71,8 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
   }
 
   /**
-   * Applies new permissions and groups. The socket paths do not change.
+   * Applies reloaded permissions and Unix groups to the control sockets. The socket paths do not
+   * change.
    *
    * @throws IOException if a socket cannot be updated; that socket keeps its previous settings
    */

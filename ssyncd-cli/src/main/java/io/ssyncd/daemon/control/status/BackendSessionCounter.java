@@ -102,9 +102,9 @@ final class BackendSessionCounter {
   }
 
   /**
-   * Builds one JSON row with the session count for each backend. Records may refer to the same
-   * backend in different ways, such as by label or by position in pound.cfg. Such records are
-   * counted in the same row.
+   * Builds one JSON row with the session count for each backend. Sessions that refer to the same
+   * backend in different ways, such as by name or by position in pound.cfg, are counted in the same
+   * row.
    */
   private SessionCountsPerBackend toDisplayRows(RecordJsonConverter converter) {
     Map<BackendKey, Long> sessions = new HashMap<>();

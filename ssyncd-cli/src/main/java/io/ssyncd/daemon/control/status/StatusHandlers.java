@@ -49,8 +49,9 @@ public final class StatusHandlers {
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     if (request.path("details").asBoolean()) {
-      // Add member details only on request. They serve the text output of "ssyncdctl status" and
-      // are not part of the stable JSON format.
+      // Add details such as each member's release and uptime only if the request asks for them.
+      // Only the text output of "ssyncdctl status" uses these details; they are not part of the
+      // stable JSON format.
       StatusPageData.addMemberDetails(document, node.memberDetails());
     }
     extraFields.forEach((field, part) -> document.set(field, part.get()));

@@ -43,7 +43,7 @@ public final class StatusPageData {
    */
   static final int MAX_SCOPES = 200;
 
-  /** The key of the chart metric that counts the records of all kinds. */
+  /** The map key of the status page's chart series that shows the total number of records. */
   private static final List<String> TOTAL = List.of("total");
 
   /** The health labels, indexed by the exit code of {@code ssyncdctl status}. */
@@ -65,8 +65,9 @@ public final class StatusPageData {
           "keepalived");
 
   /**
-   * The ratio of the pause between two counts of the sessions per backend to the duration of one
-   * count. A ratio of 100 limits the counting to about 1% of one CPU.
+   * Limits how often the sessions per backend are recounted. After each count, the next count waits
+   * this many times as long as the count took. A factor of 100 limits the counting to about 1% of
+   * one CPU.
    */
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 
@@ -101,7 +102,8 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns the part of the status page's JSON that can be derived from the member status alone.
+   * Converts a member's status to JSON for the public web status page. Only fields that are safe to
+   * publish are included.
    */
   static ObjectNode toPublicJson(NodeStatus status) {
     ObjectNode all = StatusJson.toJson(status);
@@ -151,8 +153,8 @@ public final class StatusPageData {
   }
 
   /**
-   * Counts the records of each kind, including farms and tables that the {@link #MAX_SCOPES} limit
-   * omits from the list.
+   * Returns the total record count of each record kind. The totals cover all farms, tables and
+   * maps, even those that the status page does not list because of {@link #MAX_SCOPES}.
    */
   private static ObjectNode recordsByKind(NodeStatus status) {
     ObjectNode records = JsonNodeFactory.instance.objectNode();
@@ -167,9 +169,11 @@ public final class StatusPageData {
   }
 
   /**
-   * Returns a member's replication lag in milliseconds, or -1 if the lag is unknown. The regular
-   * lag measurement is capped at about 30 s. For an unreachable member, the method therefore
-   * returns the time since the last contact if that time is longer.
+   * Returns a member's replication lag in milliseconds, or -1 if the lag is unknown.
+   *
+   * <p>The measured lag is capped at about 30 s, which understates a long outage. For an
+   * unreachable member, the result is therefore the measured lag or the time since the last
+   * contact, whichever is longer.
    */
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();
@@ -181,8 +185,8 @@ public final class StatusPageData {
 
   /**
    * Returns the member's warnings as JSON, with sensitive details removed. Warnings with a common
-   * cause have the same number in their {@code group} field. The root cause comes first in each
-   * group.
+   * cause share the same number in their {@code group} field. Within a group, the warning about the
+   * root cause comes first.
    */
   private static ArrayNode redactedWarningsToJson(NodeStatus status) {
     ArrayNode warnings = JsonNodeFactory.instance.arrayNode();

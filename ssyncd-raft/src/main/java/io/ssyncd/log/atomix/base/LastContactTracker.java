@@ -50,10 +50,11 @@ public final class LastContactTracker {
   }
 
   /**
-   * Records the commit index reported by the leader of a term.
+   * Records the commit index that the leader of a term has reported.
    *
-   * @param committedInTerm whether an entry of that term is known to be committed; a reconnected
-   *     member can then report a quorum without waiting for the next commit
+   * @param committedInTerm whether that leader is known to have already committed an entry in its
+   *     own term. If true, even the first report of the term counts as commit progress, so a
+   *     reconnected member need not wait for another commit before it reports a quorum
    */
   public synchronized void recordCommit(long leaderTerm, long index, boolean committedInTerm) {
     boolean isNewTerm = leaderTerm > term;

@@ -330,8 +330,9 @@ public final class ProposalPipeline {
   }
 
   /**
-   * Fails the current operation. If the operation was already sent, its client session is closed
-   * too, so that it cannot be applied after later operations.
+   * Fails the current operation. If the operation was already sent, this method also schedules the
+   * Raft client session to be closed. Otherwise the failed operation could still be applied after
+   * later operations.
    */
   private void failCurrentOperation(PendingOperation operation, String reason) {
     current = null;

@@ -111,8 +111,9 @@ final class BoundedKryoInput extends Input {
     // means that a length is present, and bit 0x40 that the length continues in further bytes.
     if (position < limit && (buffer[position] & 0xc0) == 0xc0) {
       int start = position++;
-      // Rebuild the string's character count from Kryo's encoding. The varint holds the bits above
-      // the low six, hence the shift. Kryo stores the count plus one, hence the subtraction.
+      // Validate the string's declared length, rounded down. Kryo stores the character count plus
+      // one, with the low six bits in the first byte and the higher bits in the varint that is read
+      // here.
       deductFromLengthBudget(((long) readVarInt(true) << 6) - 1);
       position = start;
     }

@@ -48,8 +48,9 @@ public final class AckLedger implements AutoCloseable {
   }
 
   /**
-   * Returns the term stored with the acknowledged index, or 0 if no entry was acknowledged. After a
-   * log truncation, this term may be higher than the term of the entry at {@link #index}.
+   * Returns the term of the last acknowledged log entry, or 0 if no entry was acknowledged. A log
+   * truncation lowers {@link #index} but not this term, so the term may then belong to a removed
+   * entry.
    */
   public synchronized long term() {
     return term;

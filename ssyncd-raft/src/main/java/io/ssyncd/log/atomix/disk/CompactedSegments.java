@@ -14,8 +14,9 @@ import java.util.List;
  * Deletes compacted log segments without blocking the Raft thread.
  *
  * <p>Atomix 3.1.12 rereads and deletes each segment on the Raft thread, which takes 0.1 to 0.3 s
- * for a 256 MB log. This class renames each segment file and makes it appear empty beforehand, so
- * that Atomix has nothing to read or delete. Another thread then deletes the renamed files.
+ * for a 256 MB log. Just before a compaction, this class therefore renames each obsolete segment
+ * file and marks the segment as empty. Atomix then finds nothing to read or delete. Another thread
+ * deletes the renamed files later.
  */
 public final class CompactedSegments {
   private static final String SUFFIX = ".replaced";

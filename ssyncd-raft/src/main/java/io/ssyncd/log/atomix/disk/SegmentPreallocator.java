@@ -143,10 +143,11 @@ public final class SegmentPreallocator implements AutoCloseable {
   }
 
   /**
-   * Advances the tracked write position after Atomix has appended an entry. If the next segment
-   * file exists, the entry went into that file, and tracking moves to it. The position alone cannot
-   * show this, because after a truncation Atomix may start a new segment before the previous one is
-   * full.
+   * Advances the tracked write position after Atomix has appended an entry.
+   *
+   * <p>Atomix may have put the entry into a new segment. This method detects that by checking
+   * whether the next segment file exists. Checking whether the old segment is full would not work,
+   * because after a truncation Atomix may start a new segment early.
    *
    * @param entryBytes the size of the appended entry, without its header
    * @throws IOException if a new segment cannot be opened, or the position lies outside the segment

@@ -113,8 +113,8 @@ public final class SlotFile implements AutoCloseable {
   private static @Nullable Slot readSlot(FileChannel channel, int offset) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_BYTES + Integer.BYTES);
     while (bytes.hasRemaining() && channel.read(bytes, offset + bytes.position()) > 0) {
-      // The loop body is empty, because the condition reads until the buffer is full or the file
-      // ends.
+      // Intentionally empty: the loop condition does the reading, until the buffer is full or the
+      // file ends.
     }
     bytes.flip();
     if (bytes.remaining() < HEADER_BYTES + Integer.BYTES || bytes.getInt() != MAGIC) {

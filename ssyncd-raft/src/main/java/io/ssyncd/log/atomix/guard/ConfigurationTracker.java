@@ -83,9 +83,9 @@ public final class ConfigurationTracker {
   }
 
   /**
-   * Replaces the local Raft configuration with the one that the current leader sent, if the
-   * leader's is older. That happens when the leader's log lacks a membership change that this
-   * member has appended. Atomix would ignore the older configuration.
+   * Rolls back the local Raft configuration if the current leader sends an older one. This happens
+   * when this member has appended a membership change that the leader's log lacks. Without this
+   * method, Atomix would ignore the leader's configuration and keep the change.
    */
   void revertToLeaderConfigurationIfOlder(ConfigureRequest request) {
     Configuration current = context.getCluster().getConfiguration();

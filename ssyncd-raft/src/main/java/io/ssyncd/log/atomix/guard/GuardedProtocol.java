@@ -93,8 +93,9 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   }
 
   /**
-   * Sends an append request, and delays the response until the leader's own log is synced. Atomix
-   * calls this on the Raft thread.
+   * Sends an append request to a follower. The follower's response is passed to Atomix only after
+   * the leader's own log is synced, because Atomix always counts the leader's copy towards the
+   * quorum. Atomix calls this on the Raft thread.
    */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {

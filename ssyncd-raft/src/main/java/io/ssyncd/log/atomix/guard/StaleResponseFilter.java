@@ -30,8 +30,8 @@ public final class StaleResponseFilter {
     if (state == null) {
       return response;
     }
-    // Atomix opens a new log reader whenever it resets a member's replication state, so a changed
-    // reader reveals a reset.
+    // Remember the member's current log reader, to detect later whether Atomix has reset that
+    // member's replication state. Every such reset replaces the reader.
     RaftLogReader readerAtSend = state.getLogReader();
     CompletableFuture<T> filtered = new CompletableFuture<>();
     var unused =

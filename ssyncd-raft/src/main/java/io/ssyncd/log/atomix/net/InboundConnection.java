@@ -178,8 +178,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private void handleHandshake(ChannelHandlerContext context, HandshakeRequest hello) {
     JoinService activeJoinService = joinService.get();
     if (activeJoinService != null && hello.isJoinRequest()) {
-      // The join request is accepted. The "refused" field is set only so that the handshake timeout
-      // later closes this connection without logging a warning.
+      // Hand the connection over to the join request handler. Despite its name, the "refused" field
+      // does not reject the request here. Setting it only makes the handshake timer close this
+      // connection later without logging a warning.
       refused = true;
       context.pipeline().replace("split", "frames", newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
@@ -241,8 +242,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
           ? HandshakeResponse.rejection(reason)
           : HandshakeResponse.clusterDissolvedRejection(reason);
     }
-    // Check the peer's address here only if join requests are enabled. Otherwise the transport has
-    // already checked the address when it accepted the connection.
+    // The peer's IP address is normally checked against the allowlist when the connection is
+    // accepted. While join requests are enabled, any host may connect, so the check is made here
+    // instead.
     HandshakeResponse addressRejection =
         joinService.get() == null ? null : allowlist.rejectionFor(channel);
     if (addressRejection != null) {

@@ -38,8 +38,8 @@ final class OutboundConnection {
   private static final long RECONNECT_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
   /**
-   * The minimum time between attempts to replace a working connection that still uses this member's
-   * previous certificate.
+   * After this member's TLS certificate is renewed, it opens a new connection to replace the one
+   * that uses the old certificate. This is the minimum time between two such attempts.
    */
   private static final long RENEWAL_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 

@@ -111,7 +111,8 @@ final class PeerAddressAllowlist {
   }
 
   /**
-   * Selects which member hosts a lookup resolves. The other hosts keep their last known IP
+   * Selects whether a refresh of the allowed addresses covers all members, or only those that are
+   * configured with an IP address literal. A member that is not covered keeps its last known IP
    * addresses.
    */
   private enum LookupMode {

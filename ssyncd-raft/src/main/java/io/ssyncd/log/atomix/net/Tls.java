@@ -174,8 +174,9 @@ public final class Tls {
           self,
           active.credentials.validUntil());
     } catch (CredentialsException e) {
-      // A renewal replaces the certificate file and the key file one after the other, so they may
-      // briefly not match. Report a failure only if loading the same file contents fails twice.
+      // During a renewal, the certificate file and the key file are replaced one after the other,
+      // so they may briefly not match. Therefore ignore the first load failure, and report the
+      // error only if the files are unchanged at the next attempt.
       if (!currentFingerprint.equals(failedFingerprint)) {
         failedFingerprint = currentFingerprint;
         return;

@@ -193,8 +193,8 @@ public final class Transport {
   }
 
   /**
-   * Returns the message of a peer that last rejected this host as a non-member, or null if no peer
-   * did.
+   * Returns one peer's explanation of why it does not accept this host as a cluster member. Returns
+   * null if no peer's latest handshake response was such a rejection.
    */
   public @Nullable String notAMemberRejectionMessage() {
     return rejections.describeFirstRejection();

@@ -26,7 +26,10 @@ public final class LostLogGuard {
   private @Nullable LastEntry catchUpTarget;
 
   /**
-   * @throws IllegalArgumentException if the file with the stored catch-up target is malformed
+   * Loads the stored catch-up target, if any. This is the log entry that a member must reach after
+   * losing its log, before it may stand for election.
+   *
+   * @throws IllegalArgumentException if the stored file is malformed
    */
   public LostLogGuard(LogConfig config) {
     file = new ChecksummedFile(config.directory(), FILE, MAX_BYTES);
@@ -35,7 +38,9 @@ public final class LostLogGuard {
   }
 
   /**
-   * Stores the log position that this member must reach before it takes part in elections normally.
+   * Stores on disk the log entry that this member must catch up to after losing its log. Until
+   * then, the member does not stand for election, and votes only for candidates whose logs reach
+   * that entry.
    */
   public void requireCatchUpTo(LastEntry target) {
     file.write(target.encode());
@@ -64,9 +69,10 @@ public final class LostLogGuard {
   }
 
   /**
-   * Returns whether this member may vote for the candidate. A member that lost its log stores the
-   * position at which the other voters' logs ended. It may vote only if its own log or the
-   * candidate's log has reached that position.
+   * Returns whether this member may vote for the candidate. The result is always true unless this
+   * member has lost its log. Such a member has stored a catch-up target: the last entry of the most
+   * up-to-date log among the other voters. It may vote only if its own log or the candidate's log
+   * has reached that target.
    */
   public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidate) {
     LastEntry target = catchUpTarget;

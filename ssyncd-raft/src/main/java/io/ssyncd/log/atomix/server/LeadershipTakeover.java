@@ -16,19 +16,18 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The successor's side of a leadership transfer (Ongaro's dissertation, section 3.10). The
- * successor asks the leader to step down, and then immediately stands for election.
- *
- * <p>Atomix's own takeover method, {@code anoint}, is not used. If no leader is known, that method
- * starts an election at once, which can depose a leader that was just elected. The candidate still
- * loses, because it lacks that leader's first entry. This cycle can repeat forever with a slow
- * witness, because a witness transfers leadership whenever it is elected. This class therefore
- * waits until a leader is known, and does not mistake the outgoing leader for the election's
- * winner.
+ * Makes this member the leader during a leadership transfer (Ongaro's dissertation, section 3.10).
+ * This member waits until a leader is known, asks that leader to step down, and then immediately
+ * stands for election. The outgoing leader is never mistaken for the election's winner.
  *
  * <p>An attempt can fail because of a late log entry, a lost connection or a competing election.
  * Attempts are retried until the timeout, or until a third member is elected after the leader
  * stepped down.
+ *
+ * <p>Atomix's own takeover method, {@code anoint}, is not used, because it starts an election at
+ * once if no leader is known. That election can depose a newly elected leader, and still be lost
+ * because the candidate lacks that leader's first entry. With a slow witness (a member that only
+ * votes), this can repeat forever, because an elected witness always starts another transfer.
  */
 public final class LeadershipTakeover {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);
@@ -125,8 +124,8 @@ public final class LeadershipTakeover {
     if (context.getRole() != RaftServer.Role.FOLLOWER) {
       return failWithLogUnavailable("an election is in progress");
     }
-    // Becoming a candidate starts a new term without a leader, so the next known leader is the
-    // election's winner.
+    // Start the election. This begins a new term and clears the known leader, so any leader that is
+    // reported afterwards has won an election since this call.
     context.transition(RaftServer.Role.CANDIDATE);
     return awaitLeader(deadlineNanos)
         .thenComposeAsync(this::failUnlessElected, context.getThreadContext());

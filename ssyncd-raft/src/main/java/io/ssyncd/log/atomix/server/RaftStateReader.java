@@ -68,9 +68,10 @@ public final class RaftStateReader {
   public long appliedIndex(long stateMachineIndex) {
     long applied = context.getLastApplied();
     Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    // Check whether the state machine really contains everything up to Atomix's applied index.
-    // Atomix advances that index as soon as it receives a snapshot, but loads the snapshot only
-    // when it applies the next entry.
+    // Atomix's applied index can be ahead of the state machine. Atomix advances the index as soon
+    // as it receives a snapshot from the leader, but loads that snapshot only when it applies the
+    // next entry. The index is therefore reliable only if no received snapshot is waiting to be
+    // loaded.
     boolean complete =
         snapshot == null
             || applied > snapshot.index()

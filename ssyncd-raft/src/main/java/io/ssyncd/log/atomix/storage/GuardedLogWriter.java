@@ -12,12 +12,14 @@ import java.io.IOException;
 import java.util.function.LongSupplier;
 
 /**
- * Intercepts every append to and truncation of the Raft log. It marks the log as needing a sync,
- * and keeps space allocated through {@link SegmentPreallocator}. Before a truncation it lowers the
- * stored acknowledged index. Only a leader's append truncates the log, and that leader's term is
- * newer than the terms of the removed entries (Raft paper, section 5.3).
+ * Wraps Atomix's log writer to keep the Raft log durable. Runs on the Raft thread.
  *
- * <p>Runs on the Raft thread.
+ * <p>On each append, this class marks the log as needing an fsync, and reserves disk space through
+ * {@link SegmentPreallocator}.
+ *
+ * <p>Before each truncation, it lowers the on-disk record of the highest index that this member has
+ * acknowledged. A truncation happens only when a leader overwrites entries from earlier terms (Raft
+ * paper, section 5.3).
  */
 public final class GuardedLogWriter extends RaftLogWriter {
   private final RaftLogWriter delegate;
@@ -109,8 +111,9 @@ public final class GuardedLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
-        // Committed entries must never be truncated. Atomix checks this too, but only after the
-        // code below has already lowered the acknowledged index on disk, so check it first.
+        // Committed entries must never be truncated, so reject the request before changing
+        // anything. Atomix's own check would come too late, because this method lowers the
+        // acknowledged index on disk before it calls Atomix.
         throw new IndexOutOfBoundsException(
             "cannot truncate the Raft log at index "
                 + index
@@ -123,13 +126,15 @@ public final class GuardedLogWriter extends RaftLogWriter {
   }
 
   /**
-   * Discards the local log and restarts it at the given index. Does nothing if all entries before
-   * that index are present and committed. Atomix calls this on a follower when the leader sends
-   * entries from the start of the leader's log. Keeping committed entries is safe, because they are
-   * identical in both logs.
+   * Discards the local log and restarts it at the given index. Atomix calls this on a follower when
+   * the leader sends entries from the start of the leader's log.
    *
-   * <p>The log reader that Atomix's Raft roles share is reset too, because its segment may have
-   * been closed (see {@link ReaderSafeCompaction}). Atomix itself moves the state machine's reader.
+   * <p>The log is left unchanged if all entries before that index are present and committed. That
+   * is safe, because committed entries are identical on the leader and the follower.
+   *
+   * <p>When the log is discarded, the Raft server's main log reader is reset too, because the
+   * reader's segment may have been closed (see {@link ReaderSafeCompaction}). Atomix itself resets
+   * the reader that feeds the state machine.
    */
   @Override
   public void reset(long index) {

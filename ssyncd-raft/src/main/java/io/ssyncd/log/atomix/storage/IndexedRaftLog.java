@@ -26,8 +26,8 @@ public final class IndexedRaftLog extends RaftLog {
   }
 
   private IndexedRaftLog(RaftLog log, SegmentedJournal<RaftLogEntry> journal) {
-    // The second argument (flushOnCommit) has no effect. Only the superclass's log writer reads it,
-    // and this class uses the wrapped log's writer instead.
+    // The value of flushOnCommit (false) does not matter. It affects only the log writer that the
+    // superclass creates, and this class never uses that writer.
     super(journal, false);
     this.log = log;
     this.journal = journal;
@@ -49,8 +49,10 @@ public final class IndexedRaftLog extends RaftLog {
     long segmentStart = journal.getCompactableIndex(index);
     SegmentedJournalReader<RaftLogEntry> reader = journal.openReader(segmentStart);
     if (index > reader.getNextIndex()) {
-      // Jump to the entry with the segment's offset index instead of decoding all earlier entries.
-      // Atomix itself calls reset() in this way only to move a reader backwards.
+      // Position the reader directly at the requested entry, to avoid decoding all earlier entries
+      // of the segment. The per-segment reader can do this, because its reset method looks up the
+      // entry's file offset. That reader is private, and Atomix itself uses the lookup only to move
+      // backwards.
       ((JournalReader<?>) readPrivateField(SegmentedJournalReader.class, "currentReader", reader))
           .reset(index);
     }

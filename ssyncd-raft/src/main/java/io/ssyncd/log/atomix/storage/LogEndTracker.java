@@ -1,11 +1,11 @@
 package io.ssyncd.log.atomix.storage;
 
 /**
- * Tracks the last entry written to the Raft log. Only the Raft thread updates it, and any thread
- * may read it.
+ * Tracks the term and index of the last entry written to the Raft log. Only the Raft thread updates
+ * these values, and any thread may read them.
  *
- * <p>If a thread reads the position and then syncs the log, all entries up to that position are on
- * disk.
+ * <p>To learn which entries an fsync covers, read the index before the fsync starts. All entries up
+ * to that index are on disk when the fsync returns.
  */
 public final class LogEndTracker {
   private volatile Position position;

@@ -135,9 +135,10 @@ public final class LogFiles {
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Suppress Atomix's automatic snapshots unless the disk is almost full. With dynamic
-        // compaction, Atomix skips snapshots under high load, and ssyncd's ServerContext always
-        // reports high load.
+        // Suppress Atomix's automatic snapshots unless the disk is almost full. Atomix's "dynamic
+        // compaction" option skips snapshots while the server is under high load. ssyncd's
+        // ServerContext deliberately always reports high load, so enabling the option has that
+        // effect permanently.
         .withDynamicCompaction(true)
         .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
         .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)

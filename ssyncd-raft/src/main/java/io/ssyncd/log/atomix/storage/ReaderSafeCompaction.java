@@ -24,7 +24,8 @@ public final class ReaderSafeCompaction {
    */
   public static void compact(RaftContext context, CompactedSegments replaced, long index)
       throws IOException {
-    // Peeking at the next entry moves a reader into that entry's segment.
+    // Move every log reader out of the segments that will be deleted. A reader that has finished a
+    // segment moves to the next segment when it checks whether another entry exists.
     moveToNextEntrySegment(context.getLogReader());
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       moveToNextEntrySegment(member.getLogReader());

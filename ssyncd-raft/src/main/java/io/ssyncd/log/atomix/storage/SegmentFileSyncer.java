@@ -11,9 +11,12 @@ import java.util.Map;
 import java.util.SortedMap;
 
 /**
- * Calls fsync on the log segments that may have changed since the previous sync. These are the
- * segment that was then the newest and all later ones. After a truncation, all segments are synced.
- * On Linux, fsync also covers writes through a memory mapping. Not thread-safe.
+ * Calls fsync on the log segments that may have changed since the previous sync. It starts with the
+ * segment that was the newest at the previous sync, and continues to the end of the log. After a
+ * log truncation, all segments are synced.
+ *
+ * <p>Atomix writes segments through a memory mapping, and fsync covers such writes on Linux. Not
+ * thread-safe.
  */
 public final class SegmentFileSyncer implements LogSyncer.Disk {
   private final Path directory;

@@ -51,8 +51,9 @@ public final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
 
   /**
-   * The maximum time for which finalising a snapshot waits for the next entry and for followers to
-   * catch up.
+   * The maximum delay between writing a snapshot and making it the current one. The delay lets the
+   * next log entry be applied, so that Atomix does not reload the snapshot. It also lets followers
+   * catch up, so that they do not need the snapshot.
    */
   private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -140,8 +141,8 @@ public final class SnapshotTaker {
 
   private void addWaiter(CompletableFuture<Void> done, Runnable appendNoOp) {
     onWritten = appendNoOp;
-    // If a snapshot is already in progress, it may lack recent entries. The request then waits for
-    // the following snapshot.
+    // A snapshot that is already in progress may lack recent entries. In that case, make the caller
+    // wait for the next snapshot instead of the current one.
     (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
   }
 
@@ -189,9 +190,9 @@ public final class SnapshotTaker {
     long index = context.getLastApplied();
     Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
     if (current != null && index <= current.index()) {
-      // Take no snapshot, because the existing one already covers the last applied index. A new one
-      // could even be outdated: Atomix does not load a snapshot received from the leader until it
-      // applies the next entry.
+      // Skip the snapshot, because the current snapshot already covers the last applied index. The
+      // in-memory state may even be older than the current snapshot. If that snapshot came from the
+      // leader, Atomix loads it only when the next entry is applied.
       executeUnlessStopped(this::onSnapshotUnnecessary, context.getThreadContext());
       return;
     }
