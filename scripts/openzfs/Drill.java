@@ -21,15 +21,15 @@ final class Drill extends TwoPools {
   void unchanged() throws Exception {
     sh("echo 1 >/$A/www/f");
     snapshot(a);
-    is("changed", a.mayHaveChanged(last), false);
+    is("changed", a.mayHaveChangedSinceSnapshot(last), false);
     is("difference", snapshot(a), 0L);
     a.takeOffline(1);
-    a.goLive(1);
+    a.makeAvailableToApplications(1);
     is("difference after a mount", snapshot(a), 0L);
     sh("zfs snapshot $A/www@theirs");
-    is("changed by a foreign snapshot", a.mayHaveChanged(last), false);
+    is("changed by a foreign snapshot", a.mayHaveChangedSinceSnapshot(last), false);
     sh("rm /$A/www/f; zfs snapshot $A/www@later");
-    is("changed before a foreign snapshot", a.mayHaveChanged(last), true);
+    is("changed before a foreign snapshot", a.mayHaveChangedSinceSnapshot(last), true);
     is("a deletion differs", snapshot(a) > 0, true);
   }
 
@@ -63,7 +63,7 @@ final class Drill extends TwoPools {
     sh("! zfs send $A/other@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/other");
     String token = sh("zfs get -Ho value receive_resume_token $B/other");
     sh("zfs send -nt " + token);
-    SnapshotOffer offer = a.createOffer(last);
+    SnapshotOffer offer = a.offerSnapshotForTransfer(last);
     for (String each : List.of(token, token.substring(0, 60))) {
       fails(
           FailureReason.REFUSED,
@@ -77,7 +77,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     sh("! zfs send -w $A/www/secret@" + last.snapshotName() + " | head -c 1M | zfs receive -s $B/raw");
     SnapshotOffer.StreamRequest raw = new SnapshotOffer.StreamRequest("", "", sh("zfs list -Ho receive_resume_token $B/raw"));
-    fails(FailureReason.REFUSED, () -> a.createOffer(last).writeSendStream(raw, OutputStream.nullOutputStream()));
+    fails(FailureReason.REFUSED, () -> a.offerSnapshotForTransfer(last).writeSendStream(raw, OutputStream.nullOutputStream()));
   }
 
   void bookmarks() throws Exception {
@@ -126,8 +126,8 @@ final class Drill extends TwoPools {
     write("$A/www/alone", 2);
     snapshot(a);
     cut(a, b, MB);
-    b.prepareToGoLive(common, 2);
-    b.goLive(2);
+    b.prepareToPromoteReplica(common, 2);
+    b.makeAvailableToApplications(2);
     a.takeOffline(2);
     a.convertToReplica(2);
     a.rollBackReplica(common, 2);
@@ -238,8 +238,8 @@ final class Drill extends TwoPools {
       sh("echo 1 >/proc/" + pid + "/cwd/late");
       a.convertToReplica(1);
       sh("! touch /proc/" + pid + "/cwd/later");
-      b.prepareToGoLive(last, 1);
-      b.goLive(1);
+      b.prepareToPromoteReplica(last, 1);
+      b.makeAvailableToApplications(1);
       copy(b, a, MB);
       is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     } finally {
@@ -254,8 +254,8 @@ final class Drill extends TwoPools {
     a.takeOffline(1);
     copy(a, b, MB);
     a.convertToReplica(1);
-    b.prepareToGoLive(last, 1);
-    b.goLive(1);
+    b.prepareToPromoteReplica(last, 1);
+    b.makeAvailableToApplications(1);
     is("the fsynced file", sh("cat /$B/www/child/logged"), "acknowledged");
   }
 
@@ -263,8 +263,8 @@ final class Drill extends TwoPools {
   void intentLogAtReturn() throws Exception {
     crashAfterFsync("/$A/www");
     GenerationName common = last;
-    b.prepareToGoLive(common, 1);
-    b.goLive(1);
+    b.prepareToPromoteReplica(common, 1);
+    b.makeAvailableToApplications(1);
     a.takeOffline(1);
     GenerationName retired = new GenerationName(0, common.number() + 1);
     boolean changed = a.takeSnapshot(retired, common) > 0;
@@ -284,8 +284,8 @@ final class Drill extends TwoPools {
   void intentLogOfCopy() throws Exception {
     crashAfterFsync("/$A/www");
     sh("zfs rename $A/www $A/copies/www");
-    b.prepareToGoLive(last, 1);
-    b.goLive(1);
+    b.prepareToPromoteReplica(last, 1);
+    b.makeAvailableToApplications(1);
     copy(b, a, MB);
     is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("the fsynced file", readAside("$A/copies/www.lost-1", "logged"), "acknowledged");
@@ -298,7 +298,7 @@ final class Drill extends TwoPools {
     a.takeOffline(1);
     sh("d=$(mktemp -d /tmp/ssyncd-replay-XXXX)/mnt; mkdir $d; mount -cit zfs -o ro $A/www $d");
     a = open("a/" + top);
-    a.goLive(1);
+    a.makeAvailableToApplications(1);
     is("mounted at", sh("findmnt -no target -S $A/www"), "/a/" + top + "/www");
   }
 
@@ -343,8 +343,8 @@ final class Drill extends TwoPools {
     String ofCopy = get + "$A/copies/www $A/copies/www/child";
     copy(a, b, MB);
     GenerationName common = last;
-    b.prepareToGoLive(common, 1);
-    b.goLive(1);
+    b.prepareToPromoteReplica(common, 1);
+    b.makeAvailableToApplications(1);
     sh("echo 1 >/$A/www/alone");
     a.takeOffline(1);
     snapshot(a);
@@ -371,8 +371,8 @@ final class Drill extends TwoPools {
     a.convertToReplica(1);
     sh("mkdir -p /$B/www /mnt/$A/child; echo 1 >/$B/www/here; echo 2 >/mnt/$A/child/late");
     DatasetDriver.DiskStatus before = b.diskStatus();
-    b.prepareToGoLive(last, 1);
-    b.goLive(1);
+    b.prepareToPromoteReplica(last, 1);
+    b.makeAvailableToApplications(1);
     is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1", "www.lost-1-2"));
     is("reported", before.strayPaths(), List.of("/b/" + top + "/www", "/mnt/a/" + top + "/child"));
     is("kept", sh("cat /$B/.www.lost-1/here /mnt/$A/.www.lost-1-2/late"), "1\n2");
@@ -420,7 +420,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     cut(a, b, MB);
     writeInto("$B/copies/www/child");
-    b.prepareToGoLive(whole, 1);
+    b.prepareToPromoteReplica(whole, 1);
     is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("kept", readAside("$B/copies/www.lost-1/child", "by-hand"), "1");
   }
@@ -441,11 +441,11 @@ final class Drill extends TwoPools {
     copy(a, b, MB);
     sh("mkdir -p /$A/www/cache /$B/www; ls /$A/www/.zfs/snapshot/" + last.snapshotName() + "/.");
     sh("mount -t tmpfs none /$A/www/cache; mount -t tmpfs none /$B/www; touch /$B/www/f");
-    is("unreplicated", a.diskStatus().unreplicated(), List.of("/a/" + top + "/www/cache"));
-    is("obstacles", b.diskStatus().obstacles().size(), 1);
-    fails(FailureReason.REFUSED, () -> b.prepareToGoLive(last, 1));
+    is("unreplicated", a.diskStatus().unreplicatedPaths(), List.of("/a/" + top + "/www/cache"));
+    is("obstacles", b.diskStatus().promotionBlockers().size(), 1);
+    fails(FailureReason.REFUSED, () -> b.prepareToPromoteReplica(last, 1));
     sh("umount /$A/www/cache /$B/www");
-    is("obstacles", b.diskStatus().obstacles(), List.of());
+    is("obstacles", b.diskStatus().promotionBlockers(), List.of());
     handOver(a, b);
   }
 }

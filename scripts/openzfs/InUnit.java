@@ -16,15 +16,15 @@ final class InUnit {
     DatasetDriver to = open(words[0], words[2]);
     if (words[3].equals("copy")) {
       from.takeSnapshot(FIRST, null);
-      to.pull(FIRST, from.createOffer(FIRST), 1);
+      to.pullSnapshot(FIRST, from.offerSnapshotForTransfer(FIRST), 1);
       return;
     }
     from.takeOffline(1);
     from.takeSnapshot(LAST, FIRST);
     from.convertToReplica(1);
-    to.pull(LAST, from.createOffer(LAST), 1);
-    to.prepareToGoLive(LAST, 1);
-    to.goLive(1);
+    to.pullSnapshot(LAST, from.offerSnapshotForTransfer(LAST), 1);
+    to.prepareToPromoteReplica(LAST, 1);
+    to.makeAvailableToApplications(1);
     to.pruneSnapshots(Set.of(FIRST), Set.of(FIRST));
   }
 

@@ -102,13 +102,13 @@ class TwoPools {
   }
 
   void pull(DatasetDriver from, DatasetDriver to, long mostBytes) throws IOException {
-    SnapshotOffer offer = from.createOffer(last);
+    SnapshotOffer offer = from.offerSnapshotForTransfer(last);
     sent = 0;
-    to.pull(
+    to.pullSnapshot(
         last,
         new SnapshotOffer() {
           @Override
-          public List<Part> parts() {
+          public List<DatasetOrSubvolume> parts() {
             return offer.parts();
           }
 
@@ -150,9 +150,9 @@ class TwoPools {
     String before = files(from);
     from.takeOffline(1);
     from.convertToReplica(1);
-    String id = to.prepareToGoLive(last, 1);
-    to.goLive(1);
-    is("live", to.liveId(), id);
+    String id = to.prepareToPromoteReplica(last, 1);
+    to.makeAvailableToApplications(1);
+    is("live", to.liveDatasetId(), id);
     is("files", files(to), before);
   }
 

@@ -50,9 +50,9 @@ final class DatasetCopyBenchmark {
     this.directory = directory;
   }
 
-  void run(int count, ObjectNode out) throws IOException {
-    for (int i = 1; i <= count; i++) {
-      System.err.println("bench: data, round " + i + " of " + count);
+  void run(int roundCount, ObjectNode out) throws IOException {
+    for (int i = 1; i <= roundCount; i++) {
+      System.err.println("bench: data, round " + i + " of " + roundCount);
       for (CopyMethod method : CopyMethod.values()) {
         Path round = Files.createDirectory(directory.resolve("data"));
         try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), DISK_BYTES);
@@ -68,11 +68,12 @@ final class DatasetCopyBenchmark {
     rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
   }
 
-  private static DaemonCluster createCluster(Path round, List<DataHost> disks, CopyMethod method) {
+  private static DaemonCluster createCluster(
+      Path roundDirectory, List<DataHost> disks, CopyMethod method) {
     // Use a long election timeout, because all Raft logs and dataset replicas share one disk, so an
     // fsync can stall. A stall should appear as latency, and should not cause an election.
     ClusterSpec spec =
-        SystemBench.threeMemberSpec(round)
+        SystemBench.threeMemberSpec(roundDirectory)
             .enableTls()
             .simulateRealPoundWriteCost()
             .electionTimeout(Duration.ofSeconds(5));
@@ -101,7 +102,7 @@ final class DatasetCopyBenchmark {
     DaemonMember leader = cluster.awaitLeader();
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     latency.measure("warm", RATE, SECONDS);
-    recordLatency("alone", latency.measure("alone", RATE, SECONDS).toAll());
+    recordLatency("alone", latency.measure("alone", RATE, SECONDS).untilSeenOnAllMembers());
 
     long start = System.nanoTime();
     CompletableFuture<Double> copied =
@@ -111,7 +112,8 @@ final class DatasetCopyBenchmark {
     // after the copy would make the percentiles look too good.
     LatencySamples latencyDuringCopy = new LatencySamples(new long[0]);
     for (int i = 0; !copied.isDone(); i++) {
-      latencyDuringCopy = latencyDuringCopy.concat(latency.measure("copy" + i, RATE, 1).toAll());
+      latencyDuringCopy =
+          latencyDuringCopy.concat(latency.measure("copy" + i, RATE, 1).untilSeenOnAllMembers());
     }
     rounds.add(method.word + "S", copied.join());
     recordLatency(method.word, latencyDuringCopy);
@@ -159,8 +161,9 @@ final class DatasetCopyBenchmark {
     return CompletableFuture.runAsync(work, task -> new Thread(task, "bench-copy").start());
   }
 
-  private static void runShell(DataHost on, String line) {
-    on.run("sh", "-ec", "cd \"$0\"; " + line, on.mountPoint().toString()).assertSuccess();
+  private static void runShell(DataHost host, String shellCommand) {
+    host.run("sh", "-ec", "cd \"$0\"; " + shellCommand, host.mountPoint().toString())
+        .assertSuccess();
   }
 
   private static void sendDatasetCommand(DaemonMember member, String commandName) {

@@ -57,14 +57,14 @@ final class DrillClients {
    * A client that reached a different backend although its previous backend still exists.
    *
    * @param previousBackend the previous backend
-   * @param reached the new backend
+   * @param newBackend the new backend
    */
-  record ReassignedClient(Client client, String previousBackend, String reached) {}
+  record ReassignedClient(Client client, String previousBackend, String newBackend) {}
 
   DrillClients(List<FarmChange> changes) {
     for (FarmChange change : changes) {
       List<Farm.Service> services = new ArrayList<>(change.before().listeners().get(0).services());
-      services.addAll(change.before().globals());
+      services.addAll(change.before().globalServices());
       for (Farm.Service service : services) {
         for (int i = 0; i < CLIENTS_PER_SERVICE; i++) {
           reached.put(new Client(change, service, sessionKeyForClient(service.type(), i)), "");
@@ -74,7 +74,7 @@ final class DrillClients {
   }
 
   /** Returns the source IP addresses of the clients. */
-  static List<String> addresses() {
+  static List<String> clientSourceAddresses() {
     return IntStream.range(0, CLIENTS_PER_SERVICE)
         .mapToObj(i -> sessionKeyForClient(SimulatorSessionType.IP, i))
         .toList();
@@ -114,8 +114,8 @@ final class DrillClients {
    * Sends one request to the balancer for each client of the given farms. Returns the clients that
    * wrongly changed backends.
    */
-  List<ReassignedClient> sendRequests(String balancer, List<FarmChange> changes)
-      throws InterruptedException {
+  List<ReassignedClient> sendRequestsAndFindReassignedClients(
+      String balancer, List<FarmChange> changes) throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> responses = new LinkedHashMap<>();

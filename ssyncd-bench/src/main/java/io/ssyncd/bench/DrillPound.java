@@ -37,7 +37,7 @@ final class DrillPound implements AutoCloseable {
     return member;
   }
 
-  FarmChange change() {
+  FarmChange testedFarmChange() {
     return change;
   }
 

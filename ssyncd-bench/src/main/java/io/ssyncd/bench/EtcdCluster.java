@@ -107,7 +107,7 @@ final class EtcdCluster implements AutoCloseable {
               () -> {
                 try (EtcdPutClient puts =
                     new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
-                  puts.putKeys(keys, sender, CONNECTIONS, count, clients / CONNECTIONS);
+                  puts.putKeyRange(keys, sender, CONNECTIONS, count, clients / CONNECTIONS);
                   done.complete(null);
                 } catch (IOException e) {
                   done.completeExceptionally(e);

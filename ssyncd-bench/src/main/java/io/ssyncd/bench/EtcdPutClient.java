@@ -100,7 +100,7 @@ final class EtcdPutClient implements AutoCloseable {
    *
    * @throws IOException if etcd rejects a put
    */
-  void putKeys(SessionKeyGenerator keys, int first, int step, int end, int maxInFlight)
+  void putKeyRange(SessionKeyGenerator keys, int first, int step, int end, int maxInFlight)
       throws IOException {
     int next = first;
     int inFlight = 0;

@@ -34,10 +34,11 @@ final class FailoverBenchmark {
   }
 
   /** Runs the benchmark for each number of sessions. Returns true if no client changed backends. */
-  boolean run(int[] sizes, int rounds, ObjectNode out) throws IOException, InterruptedException {
+  boolean run(int[] sessionCounts, int rounds, ObjectNode out)
+      throws IOException, InterruptedException {
     out.put("pound", ServingPound.usesRealPound() ? "real" : "stand-in");
     long totalMoved = 0;
-    for (int size : sizes) {
+    for (int size : sessionCounts) {
       BenchmarkResults results = new BenchmarkResults();
       long moved = 0;
       for (int round = 1; round <= rounds; round++) {
@@ -56,7 +57,7 @@ final class FailoverBenchmark {
   private static long measureOneFailover(Path directory, int sessions, BenchmarkResults results)
       throws IOException, InterruptedException {
     try (FailoverCluster balancers = new FailoverCluster(directory, sessions)) {
-      DaemonMember serving = balancers.start();
+      DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
         awaitEnoughSuccessfulResponses(clients, Instant.now());
         Instant crashTime = Instant.now();
@@ -91,8 +92,8 @@ final class FailoverBenchmark {
     Instant began = crashTime;
     double longest = 0;
     for (int i = 1; i < responses.size(); i++) {
-      Instant last = responses.get(i - 1).at();
-      Instant next = responses.get(i).at();
+      Instant last = responses.get(i - 1).completedAt();
+      Instant next = responses.get(i).completedAt();
       if (next.isAfter(crashTime) && millisBetween(last, next) > longest) {
         longest = millisBetween(last, next);
         began = last;

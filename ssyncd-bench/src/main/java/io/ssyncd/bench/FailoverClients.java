@@ -40,10 +40,10 @@ final class FailoverClients implements AutoCloseable {
   /**
    * A successful HTTP response.
    *
-   * @param at the time at which the response was complete
+   * @param completedAt the time at which the response was complete
    * @param fromExpectedBackend whether the response came from the backend of the client's session
    */
-  record Response(Instant at, boolean fromExpectedBackend) {}
+  record Response(Instant completedAt, boolean fromExpectedBackend) {}
 
   /**
    * Starts sending requests.
@@ -82,7 +82,7 @@ final class FailoverClients implements AutoCloseable {
       byte[] cookie = FailoverCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
           PoundTraffic.fetchResponse(
-              at, service, service.urlPrefixInListener(0), cookie, timeoutMs);
+              at, service, service.urlPrefixForPositionInListener(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =
@@ -99,7 +99,9 @@ final class FailoverClients implements AutoCloseable {
 
   /** Returns the number of successful responses received after the given time. */
   long countResponsesSince(Instant time) {
-    return receivedResponses.stream().filter(response -> response.at().isAfter(time)).count();
+    return receivedResponses.stream()
+        .filter(response -> response.completedAt().isAfter(time))
+        .count();
   }
 
   /** Returns the time and the reason of each failed request. */
@@ -110,7 +112,7 @@ final class FailoverClients implements AutoCloseable {
   /** Returns all successful responses so far, in order of arrival. */
   List<Response> responses() {
     List<Response> sorted = new ArrayList<>(receivedResponses);
-    sorted.sort(Comparator.comparing(Response::at));
+    sorted.sort(Comparator.comparing(Response::completedAt));
     return sorted;
   }
 

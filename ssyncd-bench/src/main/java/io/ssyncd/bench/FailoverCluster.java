@@ -53,11 +53,14 @@ final class FailoverCluster implements AutoCloseable {
   private final Map<DaemonMember, ServingPound> pounds = new LinkedHashMap<>();
   private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
 
-  /** Creates the network and starts the backends. {@link #start} starts the balancers. */
+  /**
+   * Creates the network and starts the backends. {@link #startAndAwaitFailoverReadiness} starts the
+   * balancers.
+   */
   FailoverCluster(Path directory, int sessions) throws IOException, InterruptedException {
     this.sessions = sessions;
     for (Farm.Backend backend : service().backends()) {
-      clientNamespace().run("ip", "addr", "add", backend.content() + "/24", "dev", "eth0");
+      clientNamespace().run("ip", "addr", "add", backend.address() + "/24", "dev", "eth0");
       Void unused =
           clientNamespace()
               .callInNamespace(
@@ -70,7 +73,7 @@ final class FailoverCluster implements AutoCloseable {
     ClusterSpec spec =
         SystemBench.baseClusterSpec(directory)
             .onHosts(network.hosts().subList(0, BALANCERS))
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm(farm)
             .addConfigLine("promotion.gate = strict");
     KeepalivedExample.configureVipTracking(spec);
@@ -108,8 +111,8 @@ final class FailoverCluster implements AutoCloseable {
   }
 
   /** Selects the ssyncd version that each daemon runs from its next start. */
-  FailoverCluster useSsyncdVersion(Distribution release) {
-    cluster.members().forEach(member -> member.install(release));
+  FailoverCluster useSsyncdVersion(Distribution version) {
+    cluster.members().forEach(member -> member.install(version));
     return this;
   }
 
@@ -122,10 +125,10 @@ final class FailoverCluster implements AutoCloseable {
    * Restarts a member's daemon with another ssyncd version, while the member's Pound keeps running.
    * Waits until the member is healthy and some balancer serves clients.
    */
-  void restartWithSsyncdVersion(DaemonMember member, Distribution release) {
-    System.err.println("bench: " + member.name() + " gets " + release.home());
+  void restartWithSsyncdVersion(DaemonMember member, Distribution version) {
+    System.err.println("bench: " + member.name() + " gets " + version.home());
     int unused = member.stop();
-    member.install(release);
+    member.install(version);
     member.start();
     cluster.awaitThat(
         member.name() + " is healthy, and another one serves or it does",
@@ -138,9 +141,9 @@ final class FailoverCluster implements AutoCloseable {
    * Starts all balancers and waits until both standbys are ready for a failover. Returns the
    * serving balancer.
    */
-  DaemonMember start() throws IOException, InterruptedException {
+  DaemonMember startAndAwaitFailoverReadiness() throws IOException, InterruptedException {
     for (DaemonMember member : cluster.members()) {
-      pounds.put(member, new ServingPound(network.of(member), member, farm));
+      pounds.put(member, new ServingPound(network.namespaceOf(member), member, farm));
     }
     preloadSessions();
     cluster.start();
@@ -150,7 +153,8 @@ final class FailoverCluster implements AutoCloseable {
     for (DaemonMember member : cluster.members()) {
       int priority = KeepalivedExample.EXAMPLE_PRIORITY - keepalived.size();
       KeepalivedProcess process =
-          new KeepalivedProcess(network.of(member), member.directory().resolve("keepalived"));
+          new KeepalivedProcess(
+              network.namespaceOf(member), member.directory().resolve("keepalived"));
       keepalived.put(member, process);
       process.configure(example.configFor(member, priority)).start();
     }
@@ -176,9 +180,10 @@ final class FailoverCluster implements AutoCloseable {
         IntStream.range(0, sessions)
             .mapToObj(
                 i ->
-                    SyncFrame.write(farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
+                    SyncFrame.createWriteFrame(
+                            farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
                         .withContent(
-                            (assignedBackend(service(), i).content() + "\0")
+                            (assignedBackend(service(), i).address() + "\0")
                                 .getBytes(StandardCharsets.US_ASCII)))
             .toList();
     ExecutorService threads = Executors.newFixedThreadPool(BALANCERS);
@@ -261,7 +266,7 @@ final class FailoverCluster implements AutoCloseable {
     return cluster.await(
         "another balancer that serves",
         () ->
-            cluster.running().stream()
+            cluster.runningMembers().stream()
                 .filter(FailoverCluster::isServing)
                 .flatMap(member -> member.status().stream())
                 .map(status -> status.path("failovers").path(0))

@@ -40,19 +40,19 @@ final class FileSetInitialSyncBenchmark {
     this.directory = directory;
   }
 
-  void run(int count, ObjectNode out) throws IOException {
-    for (int i = 1; i <= count; i++) {
-      System.err.println("bench: filling, round " + i + " of " + count);
+  void run(int roundCount, ObjectNode out) throws IOException {
+    for (int i = 1; i <= roundCount; i++) {
+      System.err.println("bench: filling, round " + i + " of " + roundCount);
       runRound(Files.createDirectory(directory.resolve("filling" + i)));
     }
     rounds.writeMediansAndRounds(out);
   }
 
-  private void runRound(Path round) throws IOException {
+  private void runRound(Path roundDirectory) throws IOException {
     ClusterSpec spec =
-        SystemBench.threeMemberSpec(round.resolve("ssyncd")).simulateRealPoundWriteCost();
+        SystemBench.threeMemberSpec(roundDirectory.resolve("ssyncd")).simulateRealPoundWriteCost();
     for (String member : List.of("lb1", "lb2", "lb3")) {
-      Path memberDirectory = Files.createDirectory(round.resolve(member));
+      Path memberDirectory = Files.createDirectory(roundDirectory.resolve(member));
       spec.addMemberConfigLine(
           member,
           "files.sets." + SET + " { path = \"" + memberDirectory + "\", collect = by-hand }");
@@ -62,10 +62,10 @@ final class FileSetInitialSyncBenchmark {
       ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
       latency.measure("warm", RATE, SECONDS);
       ReplicationLatencyProbe.Latencies baseline = latency.measure("alone", RATE, SECONDS);
-      rounds.add("aloneP50Ms", baseline.toAll().percentileMs(50));
-      rounds.add("aloneP99Ms", baseline.toAll().percentileMs(99));
+      rounds.add("aloneP50Ms", baseline.untilSeenOnAllMembers().percentileMs(50));
+      rounds.add("aloneP99Ms", baseline.untilSeenOnAllMembers().percentileMs(99));
 
-      createRandomFiles(round.resolve(leader.name()));
+      createRandomFiles(roundDirectory.resolve(leader.name()));
       long start = System.nanoTime();
       CompletableFuture<Double> written =
           CompletableFuture.supplyAsync(() -> publishFileSet(leader))
@@ -73,14 +73,15 @@ final class FileSetInitialSyncBenchmark {
               .thenApply(unused -> LatencyBenchmark.secondsSince(start));
       ReplicationLatencyProbe.Latencies duringInitialSync =
           latency.measure("filling", RATE, (int) TIMEOUT.toSeconds(), written::isDone);
-      rounds.add("fillingP50Ms", duringInitialSync.toAll().percentileMs(50));
-      rounds.add("fillingP99Ms", duringInitialSync.toAll().percentileMs(99));
+      rounds.add("fillingP50Ms", duringInitialSync.untilSeenOnAllMembers().percentileMs(50));
+      rounds.add("fillingP99Ms", duringInitialSync.untilSeenOnAllMembers().percentileMs(99));
       rounds.add(
           "p99Ratio",
-          duringInitialSync.toAll().percentileMs(99) / baseline.toAll().percentileMs(99));
+          duringInitialSync.untilSeenOnAllMembers().percentileMs(99)
+              / baseline.untilSeenOnAllMembers().percentileMs(99));
       rounds.add("filledS", written.join());
     }
-    SystemBench.deleteRecursively(round);
+    SystemBench.deleteRecursively(roundDirectory);
   }
 
   /**
@@ -93,12 +94,12 @@ final class FileSetInitialSyncBenchmark {
         Path.of("."), List.of(tool, "--socket", socket, "files", "write", SET), TIMEOUT);
   }
 
-  private static void createRandomFiles(Path set) throws IOException {
+  private static void createRandomFiles(Path fileSetDirectory) throws IOException {
     Random random = new Random(1);
     byte[] bytes = new byte[FILE_BYTES];
     for (int i = 0; i < FILES; i++) {
       random.nextBytes(bytes);
-      Files.write(set.resolve("f" + i), bytes);
+      Files.write(fileSetDirectory.resolve("f" + i), bytes);
     }
   }
 }

@@ -243,8 +243,8 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  private Path runtimeSocketPath(int process) {
-    return directory.resolve("control" + process);
+  private Path runtimeSocketPath(int processIndex) {
+    return directory.resolve("control" + processIndex);
   }
 
   @Override

@@ -39,7 +39,7 @@ final class LargeDatasetBenchmark {
   private final BenchmarkResults rounds;
 
   /** CPU seconds of all daemons, and of their child processes that have ended. */
-  private record CpuTime(double daemons, double children) {}
+  private record CpuTime(double daemonSeconds, double exitedChildrenSeconds) {}
 
   private LargeDatasetBenchmark(
       DaemonCluster cluster, List<DataHost> disks, BenchmarkResults rounds) {
@@ -52,12 +52,13 @@ final class LargeDatasetBenchmark {
    * Runs the benchmark {@code count} times. The number of files is rounded up to a multiple of the
    * files per directory.
    */
-  static void run(Path directory, int files, int count, ObjectNode out) throws IOException {
-    int directories = (files + FILES_PER_DIRECTORY - 1) / FILES_PER_DIRECTORY;
-    long diskBytes = (1L << 30) + 3L * files * FILE_BYTES;
+  static void run(Path directory, int fileCount, int roundCount, ObjectNode out)
+      throws IOException {
+    int directories = (fileCount + FILES_PER_DIRECTORY - 1) / FILES_PER_DIRECTORY;
+    long diskBytes = (1L << 30) + 3L * fileCount * FILE_BYTES;
     BenchmarkResults rounds = new BenchmarkResults();
-    for (int i = 1; i <= count; i++) {
-      System.err.println("bench: large dataset, round " + i + " of " + count);
+    for (int i = 1; i <= roundCount; i++) {
+      System.err.println("bench: large dataset, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("large"));
       try (DataHost one = DataHost.createWithBtrfs(round.resolve("1"), diskBytes);
           DataHost two = DataHost.createWithBtrfs(round.resolve("2"), diskBytes);
@@ -73,8 +74,9 @@ final class LargeDatasetBenchmark {
     rounds.writeMediansAndRounds(out);
   }
 
-  private static DaemonCluster createCluster(Path round, List<DataHost> disks) {
-    ClusterSpec spec = SystemBench.baseClusterSpec(round).defaultElectionTimeout().enableTls();
+  private static DaemonCluster createCluster(Path roundDirectory, List<DataHost> disks) {
+    ClusterSpec spec =
+        SystemBench.baseClusterSpec(roundDirectory).useProductionElectionTimeout().enableTls();
     List<Host> hosts = new ArrayList<>();
     for (Host host : Host.createLoopbackHosts(disks.size())) {
       DataHost disk = disks.get(hosts.size());
@@ -90,10 +92,10 @@ final class LargeDatasetBenchmark {
     return spec.onHosts(hosts).build();
   }
 
-  private void measureAllPhases(int directories) throws IOException {
+  private void measureAllPhases(int directoryCount) throws IOException {
     DaemonMember first = cluster.members().get(0);
     runShell(datasetDiskOf(first), "btrfs subvolume create live");
-    for (int i = 0; i < directories; i++) {
+    for (int i = 0; i < directoryCount; i++) {
       writeFiles(first, "d" + i, FILES_PER_DIRECTORY);
     }
     runShell(datasetDiskOf(first), "sync -f .");
@@ -104,14 +106,14 @@ final class LargeDatasetBenchmark {
     verifyReplicaChecksums(checksum);
 
     DaemonMember leader = awaitLeaderWithWritableDataset();
-    checksum = overwriteFiles(leader);
+    checksum = overwriteFilesAndComputeChecksum(leader);
     runAndRecordDuration("changeS", () -> snapshotAndAwaitReplicas(leader));
     verifyReplicaChecksums(checksum);
 
     DaemonMember formerLeader = awaitLeaderWithWritableDataset();
     DaemonMember successor =
         cluster.members().stream().filter(m -> m != formerLeader).findFirst().orElseThrow();
-    checksum = overwriteFiles(formerLeader);
+    checksum = overwriteFilesAndComputeChecksum(formerLeader);
     runAndRecordDuration(
         "handoverS", () -> sendControlRequest(successor, newSwitchToMasterRequest()));
     verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
@@ -126,7 +128,7 @@ final class LargeDatasetBenchmark {
         });
     verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
 
-    checksum = overwriteFiles(awaitLeaderWithWritableDataset());
+    checksum = overwriteFilesAndComputeChecksum(awaitLeaderWithWritableDataset());
     sendControlRequest(awaitLeaderWithWritableDataset(), newDatasetRequest("data-snapshot"));
     runAndRecordDuration(
         "rejoinS",
@@ -144,17 +146,18 @@ final class LargeDatasetBenchmark {
     CpuTime before = readCpuTimeOfAllDaemons();
     runAndRecordDuration("firstCopyS", this::awaitReplicasUpToDate);
     CpuTime after = readCpuTimeOfAllDaemons();
-    rounds.add("firstCopyDaemonCpuS", after.daemons() - before.daemons());
-    rounds.add("firstCopyBtrfsCpuS", after.children() - before.children());
+    rounds.add("firstCopyDaemonCpuS", after.daemonSeconds() - before.daemonSeconds());
+    rounds.add(
+        "firstCopyBtrfsCpuS", after.exitedChildrenSeconds() - before.exitedChildrenSeconds());
     rounds.add("firstCopyElections", (double) (highestRaftTerm() - term));
   }
 
   /**
    * Overwrites some files in the leader's writable dataset and returns the dataset's new checksum.
    */
-  private String overwriteFiles(DaemonMember live) {
-    writeFiles(live, "d0", CHANGED_FILES);
-    return computeDirectoryChecksum(live, "live");
+  private String overwriteFilesAndComputeChecksum(DaemonMember leader) {
+    writeFiles(leader, "d0", CHANGED_FILES);
+    return computeDirectoryChecksum(leader, "live");
   }
 
   private void writeFiles(DaemonMember member, String directory, int count) {
@@ -174,7 +177,7 @@ final class LargeDatasetBenchmark {
   }
 
   private Optional<DaemonMember> findServingLeader() {
-    return cluster.running().stream()
+    return cluster.runningMembers().stream()
         .filter(
             member -> {
               JsonNode status = fetchStatus(member);
@@ -196,12 +199,12 @@ final class LargeDatasetBenchmark {
                 .isPresent());
   }
 
-  private void verifyReplicaChecksums(String expected) {
+  private void verifyReplicaChecksums(String expectedChecksum) {
     DaemonMember leader = awaitLeaderWithWritableDataset();
     String generation = fetchStatus(leader).path("data").path(0).path("generation").asText();
     for (DaemonMember member : cluster.members()) {
       if (member != leader) {
-        verifyChecksum(member, "copies/" + SET + "@ssyncd-" + generation, expected);
+        verifyChecksum(member, "copies/" + SET + "@ssyncd-" + generation, expectedChecksum);
       }
     }
   }

@@ -28,9 +28,9 @@ final class LatencyBenchmark {
     this.directory = directory;
   }
 
-  void run(int count, ObjectNode out) throws IOException {
-    for (int i = 1; i <= count; i++) {
-      System.err.println("bench: latency, round " + i + " of " + count);
+  void run(int roundCount, ObjectNode out) throws IOException {
+    for (int i = 1; i <= roundCount; i++) {
+      System.err.println("bench: latency, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("latency" + i));
       ThroughputBenchmark.measureFdatasyncAndLoopbackLatency(round, rounds);
       try (DaemonCluster cluster = clusterFactory.apply(round.resolve("ssyncd"))) {
@@ -47,14 +47,15 @@ final class LatencyBenchmark {
     rounds.add("startS", secondsSince(start));
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     ReplicationLatencyProbe.Latencies first = latency.measure("first", RATE, FIRST_SECONDS);
-    rounds.add("first15sP50Ms", first.toAll().percentileMs(50));
+    rounds.add("first15sP50Ms", first.untilSeenOnAllMembers().percentileMs(50));
     ReplicationLatencyProbe.Latencies steadyState = latency.measure("then", RATE, SECONDS);
-    rounds.add("p50Ms", steadyState.toAll().percentileMs(50));
-    rounds.add("p99Ms", steadyState.toAll().percentileMs(99));
-    rounds.add("toMajorityP50Ms", steadyState.toMajority().percentileMs(50));
-    rounds.add("toldLateP99Ms", steadyState.toPound().percentileMs(99));
+    rounds.add("p50Ms", steadyState.untilSeenOnAllMembers().percentileMs(50));
+    rounds.add("p99Ms", steadyState.untilSeenOnAllMembers().percentileMs(99));
+    rounds.add("toMajorityP50Ms", steadyState.untilSeenOnQuorum().percentileMs(50));
+    rounds.add("toldLateP99Ms", steadyState.untilInLeaderPound().percentileMs(99));
     rounds.add(
-        "p50MsAt20", latency.measure("slow", SLOW_RATE, SLOW_SECONDS).toAll().percentileMs(50));
+        "p50MsAt20",
+        latency.measure("slow", SLOW_RATE, SLOW_SECONDS).untilSeenOnAllMembers().percentileMs(50));
     DaemonMember killed = cluster.followers().get(0);
     killed.kill();
     start = System.nanoTime();

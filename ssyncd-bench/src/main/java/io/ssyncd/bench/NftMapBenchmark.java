@@ -65,11 +65,11 @@ final class NftMapBenchmark {
       out.put("elements", ELEMENTS);
       measureIdleCpu("idleWithoutElements", leader, follower);
 
-      NetworkNamespace kernel = network.of(leader);
+      NetworkNamespace kernel = network.namespaceOf(leader);
       Duration[] before = {readDaemonCpuTime(leader), readDaemonCpuTime(follower)};
       long start = System.nanoTime();
       out.put("toolWritesS", measureCommandCpuSeconds(kernel, "nft -f " + elements));
-      cluster.awaitCount("nft", MAP, ELEMENTS);
+      cluster.awaitRecordCount("nft", MAP, ELEMENTS);
       out.put("replicatedAfterS", toRoundedSeconds(System.nanoTime() - start));
       out.put("leaderCollectsS", cpuSecondsSince(before[0], leader));
       out.put("followerTakesS", cpuSecondsSince(before[1], follower));
@@ -107,8 +107,8 @@ final class NftMapBenchmark {
         Math.round(1e9 * (Double.parseDouble(parts[0]) + Double.parseDouble(parts[1]))));
   }
 
-  private static double cpuSecondsSince(Duration before, DaemonMember member) {
-    return toRoundedSeconds(readDaemonCpuTime(member).minus(before).toNanos());
+  private static double cpuSecondsSince(Duration cpuTimeAtStart, DaemonMember member) {
+    return toRoundedSeconds(readDaemonCpuTime(member).minus(cpuTimeAtStart).toNanos());
   }
 
   private static Duration readDaemonCpuTime(DaemonMember member) {

@@ -42,8 +42,8 @@ final class ParserBenchmarkRunner {
     }
   }
 
-  private static double allocatedBytesPerRow(RunResult of) {
-    for (Result<?> each : of.getSecondaryResults().values()) {
+  private static double allocatedBytesPerRow(RunResult benchmarkResult) {
+    for (Result<?> each : benchmarkResult.getSecondaryResults().values()) {
       if (each.getLabel().endsWith(BYTES_PER_OPERATION)) {
         return Math.round(each.getScore() * 10) / 10.0;
       }

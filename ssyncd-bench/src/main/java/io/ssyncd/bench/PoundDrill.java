@@ -86,17 +86,18 @@ public final class PoundDrill {
     System.exit(passed ? 0 : 1);
   }
 
-  private static boolean run(Path pound, List<FarmChange> changes, Path directory)
+  private static boolean run(Path poundBinary, List<FarmChange> changes, Path directory)
       throws IOException, InterruptedException {
-    Path binary = Files.copy(pound, directory.resolve("pound"), StandardCopyOption.COPY_ATTRIBUTES);
+    Path binary =
+        Files.copy(poundBinary, directory.resolve("pound"), StandardCopyOption.COPY_ATTRIBUTES);
     try (BalancerNetwork network = BalancerNetwork.of(3);
         BackendServers servers = new BackendServers()) {
       Set<Farm.Backend> backends = new LinkedHashSet<>();
       changes.forEach(change -> backends.addAll(FarmChange.backends(change.before())));
       changes.forEach(change -> backends.addAll(FarmChange.backends(change.after())));
-      Set<String> addresses = new LinkedHashSet<>(DrillClients.addresses());
-      backends.forEach(backend -> addresses.add(backend.content()));
-      network.attachCurrentProcess(addresses);
+      Set<String> addresses = new LinkedHashSet<>(DrillClients.clientSourceAddresses());
+      backends.forEach(backend -> addresses.add(backend.address()));
+      network.connectThisJvmToBridge(addresses);
       for (Farm.Backend backend : backends) {
         servers.start(backend);
       }
@@ -114,7 +115,7 @@ public final class PoundDrill {
         } finally {
           drill.pounds.forEach(DrillPound::close);
         }
-        return drill.report.print(System.out);
+        return drill.report.printAndReturnWhetherPassed(System.out);
       }
     }
   }
@@ -134,14 +135,14 @@ public final class PoundDrill {
     cluster.start();
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        pound.writeConfigFile(pound.change().before());
+        pound.writeConfigFile(pound.testedFarmChange().before());
       }
       restartPounds(member, changes);
     }
     cluster.awaitThat("all answer", () -> cluster.statuses().size() == cluster.members().size());
     DaemonMember first = awaitServingLeader();
     printProgress("all clients ask " + first.name() + ", which leads");
-    clients.sendRequests(first.host().address(), changes);
+    clients.sendRequestsAndFindReassignedClients(first.host().address(), changes);
     awaitSessionsReplicated();
 
     printProgress("the files are changed, and some Pounds restarted");
@@ -188,8 +189,8 @@ public final class PoundDrill {
   private void applyConfigChanges(DaemonMember leader) throws IOException {
     for (DaemonMember member : balancers()) {
       for (DrillPound pound : poundsRunningOn(member)) {
-        if (pound.change().restarted() != FarmChange.RestartedPounds.UNTOUCHED) {
-          pound.writeConfigFile(pound.change().after());
+        if (pound.testedFarmChange().restarted() != FarmChange.RestartedPounds.UNTOUCHED) {
+          pound.writeConfigFile(pound.testedFarmChange().after());
         }
       }
       restartPounds(
@@ -204,9 +205,12 @@ public final class PoundDrill {
     }
   }
 
-  private void restartPounds(DaemonMember member, List<FarmChange> which) throws IOException {
+  private void restartPounds(DaemonMember member, List<FarmChange> farmsToRestart)
+      throws IOException {
     List<DrillPound> some =
-        poundsRunningOn(member).stream().filter(pound -> which.contains(pound.change())).toList();
+        poundsRunningOn(member).stream()
+            .filter(pound -> farmsToRestart.contains(pound.testedFarmChange()))
+            .toList();
     for (DrillPound pound : some) {
       pound.restart();
     }
@@ -222,8 +226,11 @@ public final class PoundDrill {
   }
 
   private void sendRequestsAndRecordBackendChanges(
-      String step, DaemonMember leader, List<FarmChange> which) throws InterruptedException {
-    report.addStep(step, which, clients.sendRequests(leader.host().address(), which));
+      String step, DaemonMember leader, List<FarmChange> farmsToTest) throws InterruptedException {
+    report.addStep(
+        step,
+        farmsToTest,
+        clients.sendRequestsAndFindReassignedClients(leader.host().address(), farmsToTest));
     awaitSessionsReplicated();
   }
 

@@ -23,9 +23,12 @@ final class PoundDrillReport {
    *
    * @param testedFarms the farms whose clients sent requests
    */
-  private record Step(String name, List<FarmChange> testedFarms, List<ReassignedClient> moved) {
+  private record Step(
+      String name, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
     List<ReassignedClient> movedClients(FarmChange change) {
-      return moved.stream().filter(one -> one.client().change().equals(change)).toList();
+      return reassignedClients.stream()
+          .filter(one -> one.client().change().equals(change))
+          .toList();
     }
 
     String formatMovedCount(FarmChange change) {
@@ -44,7 +47,7 @@ final class PoundDrillReport {
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */
-  boolean print(PrintStream out) {
+  boolean printAndReturnWhetherPassed(PrintStream out) {
     out.println(
         """
 
@@ -65,7 +68,7 @@ final class PoundDrillReport {
       out.println();
     }
     steps.forEach(step -> changes.forEach(change -> printExamples(step, change, out)));
-    return steps.stream().allMatch(step -> step.moved().isEmpty());
+    return steps.stream().allMatch(step -> step.reassignedClients().isEmpty());
   }
 
   private static void printExamples(Step step, FarmChange change, PrintStream out) {
@@ -80,6 +83,6 @@ final class PoundDrillReport {
                     one.client().key(),
                     one.client().service().path(),
                     one.previousBackend(),
-                    one.reached()));
+                    one.newBackend()));
   }
 }

@@ -36,7 +36,7 @@ final class RecentDetectionBenchmark {
     run(directory, false, out.putObject("byPollingMs"));
   }
 
-  private static void run(Path directory, boolean conntrack, ObjectNode out)
+  private static void run(Path directory, boolean useConntrackEvents, ObjectNode out)
       throws IOException, InterruptedException {
     TableIntake intake = new TableIntake();
     try (ClientNetwork network = ClientNetwork.of(CLIENTS + 1)) {
@@ -48,7 +48,7 @@ final class RecentDetectionBenchmark {
                       .withProcDir(network.balancer().recentTablesDirectory())
                       .withInterval(INTERVAL)
                       .withConntrack(
-                          conntrack
+                          useConntrackEvents
                               ? Conntrack.by(network.writeConntrackWrapper(directory))
                               : Conntrack.OFF)));
       source.start(intake);
@@ -78,10 +78,10 @@ final class RecentDetectionBenchmark {
     }
   }
 
-  private static void writePercentiles(ObjectNode out, LatencySamples of) {
-    out.put("p50", of.percentileMs(50))
-        .put("p99", of.percentileMs(99))
-        .put("most", of.percentileMs(100));
+  private static void writePercentiles(ObjectNode out, LatencySamples samples) {
+    out.put("p50", samples.percentileMs(50))
+        .put("p99", samples.percentileMs(99))
+        .put("most", samples.percentileMs(100));
   }
 
   /**

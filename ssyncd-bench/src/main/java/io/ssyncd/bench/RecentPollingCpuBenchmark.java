@@ -34,7 +34,7 @@ final class RecentPollingCpuBenchmark {
   private double pollsPerSecond;
 
   /** CPU usage as a fraction of one core, during the first minute and in steady state. */
-  private record CpuUsage(double first, double steady) {}
+  private record CpuUsage(double firstMinute, double steadyState) {}
 
   private RecentPollingCpuBenchmark(Path directory) {
     this.directory = directory;
@@ -50,7 +50,7 @@ final class RecentPollingCpuBenchmark {
     CpuUsage without =
         measureCpuUsage(
             SystemBench.baseClusterSpec(directory.resolve("without")).members("lb1"), 0);
-    out.put("percentOfACoreWithoutTables", toRoundedPercent(without.steady));
+    out.put("percentOfACoreWithoutTables", toRoundedPercent(without.steadyState));
     for (int stamps : STAMPS) {
       try (RecentTablesFixture tables = RecentTablesFixture.create(TABLES)) {
         tables.fill(stamps);
@@ -64,9 +64,12 @@ final class RecentPollingCpuBenchmark {
                     .addConfigLine("metrics.listen = \"" + METRICS + "\""),
                 TABLES * RecentTablesFixture.ROWS_PER_TABLE);
         out.putObject(stamps == 1 ? "oneStampEach" : stamps + "StampsEach")
-            .put("percentOfACoreWithTables", toRoundedPercent(with.steady))
-            .put("percentOfACoreForPolling", toRoundedPercent(with.steady - without.steady))
-            .put("percentInTheFirstMinute", toRoundedPercent(with.first - without.first))
+            .put("percentOfACoreWithTables", toRoundedPercent(with.steadyState))
+            .put(
+                "percentOfACoreForPolling",
+                toRoundedPercent(with.steadyState - without.steadyState))
+            .put(
+                "percentInTheFirstMinute", toRoundedPercent(with.firstMinute - without.firstMinute))
             .put("readsOfATablePerSecond", Math.round(pollsPerSecond / TABLES * 100) / 100.0);
       }
     }
@@ -120,7 +123,7 @@ final class RecentPollingCpuBenchmark {
         .orElseThrow();
   }
 
-  private static double toRoundedPercent(double share) {
-    return Math.round(share * 1000) / 10.0;
+  private static double toRoundedPercent(double fraction) {
+    return Math.round(fraction * 1000) / 10.0;
   }
 }

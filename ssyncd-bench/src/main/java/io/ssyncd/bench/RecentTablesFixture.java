@@ -54,11 +54,11 @@ final class RecentTablesFixture implements AutoCloseable {
   }
 
   /** Fills every table with entries, and adds the given number of timestamps to each entry. */
-  void fill(int stamps) throws IOException {
+  void fill(int timestampsPerEntry) throws IOException {
     for (String name : names) {
       try (FileChannel table =
           FileChannel.open(directory().resolve(name), StandardOpenOption.WRITE)) {
-        for (int i = 0; i < stamps * ROWS_PER_TABLE; i++) {
+        for (int i = 0; i < timestampsPerEntry * ROWS_PER_TABLE; i++) {
           String command = "+10.20.0." + i % ROWS_PER_TABLE + "\n";
           table.position(0);
           int unused = table.write(ByteBuffer.wrap(command.getBytes(StandardCharsets.US_ASCII)));

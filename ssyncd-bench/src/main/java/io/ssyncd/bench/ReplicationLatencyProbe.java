@@ -31,11 +31,14 @@ final class ReplicationLatencyProbe {
   /**
    * Latencies measured from the scheduled creation time of each session.
    *
-   * @param toPound until the leader's Pound had the session
-   * @param toMajority until the watch streams of a quorum had delivered the session
-   * @param toAll until the watch streams of all members had delivered the session
+   * @param untilInLeaderPound until the leader's Pound had the session
+   * @param untilSeenOnQuorum until the watch streams of a quorum had delivered the session
+   * @param untilSeenOnAllMembers until the watch streams of all members had delivered the session
    */
-  record Latencies(LatencySamples toPound, LatencySamples toMajority, LatencySamples toAll) {}
+  record Latencies(
+      LatencySamples untilInLeaderPound,
+      LatencySamples untilSeenOnQuorum,
+      LatencySamples untilSeenOnAllMembers) {}
 
   ReplicationLatencyProbe(DaemonCluster cluster, DaemonMember leader) {
     this.cluster = cluster;
@@ -43,22 +46,23 @@ final class ReplicationLatencyProbe {
   }
 
   /**
-   * Creates sessions at the given rate and returns their latencies. {@code name} is the prefix of
-   * the session keys, and must differ for each run.
+   * Creates sessions at the given rate and returns their latencies. {@code keyPrefix} is the prefix
+   * of the session keys, and must differ for each run.
    */
-  Latencies measure(String name, int perSecond, int seconds) throws IOException {
-    return measure(name, perSecond, seconds, () -> false);
+  Latencies measure(String keyPrefix, int sessionsPerSecond, int seconds) throws IOException {
+    return measure(keyPrefix, sessionsPerSecond, seconds, () -> false);
   }
 
   /**
    * Creates sessions at the given rate until {@code shouldStop} returns true or {@code seconds}
    * have passed, and returns their latencies.
    */
-  Latencies measure(String name, int perSecond, int seconds, BooleanSupplier shouldStop)
+  Latencies measure(
+      String keyPrefix, int sessionsPerSecond, int seconds, BooleanSupplier shouldStop)
       throws IOException {
-    SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(name);
+    SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(keyPrefix);
     String prefix = keys.prefix();
-    int events = perSecond * seconds;
+    int events = sessionsPerSecond * seconds;
     List<AtomicLongArray> arrivals = new ArrayList<>();
     List<WatchStream> streams = new ArrayList<>();
     for (DaemonMember member : cluster.members()) {
@@ -75,7 +79,7 @@ final class ReplicationLatencyProbe {
     }
     long[] due = new long[events];
     long[] toPound = new long[events];
-    int sent = createSessions(keys, perSecond, due, toPound, shouldStop);
+    int sent = createSessions(keys, sessionsPerSecond, due, toPound, shouldStop);
     cluster.awaitThat(
         "the last event everywhere",
         () -> arrivals.stream().allMatch(arrived -> arrived.get(sent - 1) != 0));
@@ -92,38 +96,40 @@ final class ReplicationLatencyProbe {
   private int createSessions(
       SessionKeyGenerator keys,
       int perSecond,
-      long[] due,
-      long[] toPound,
+      long[] scheduledNanos,
+      long[] poundArrivalNanos,
       BooleanSupplier shouldStop) {
     long start = System.nanoTime() + NANOS_PER_SECOND / 10;
-    for (int i = 0; i < due.length; i++) {
-      due[i] = start + i * NANOS_PER_SECOND / perSecond;
-      for (long left = due[i] - System.nanoTime(); left > 0; left = due[i] - System.nanoTime()) {
+    for (int i = 0; i < scheduledNanos.length; i++) {
+      scheduledNanos[i] = start + i * NANOS_PER_SECOND / perSecond;
+      for (long left = scheduledNanos[i] - System.nanoTime();
+          left > 0;
+          left = scheduledNanos[i] - System.nanoTime()) {
         LockSupport.parkNanos(left);
       }
       leader.pound(SystemBench.FARM).runSimulatorCommand("add 0/0 " + keys.key(i) + " 0");
-      toPound[i] = System.nanoTime();
+      poundArrivalNanos[i] = System.nanoTime();
       if (shouldStop.getAsBoolean()) {
         return i + 1;
       }
     }
-    return due.length;
+    return scheduledNanos.length;
   }
 
   private static Latencies computeLatencies(
-      long[] due, long[] toPound, List<AtomicLongArray> arrivals) {
-    long[] late = new long[due.length];
-    long[] toMajority = new long[due.length];
-    long[] toAll = new long[due.length];
-    for (int i = 0; i < due.length; i++) {
+      long[] scheduledNanos, long[] poundArrivalNanos, List<AtomicLongArray> arrivals) {
+    long[] late = new long[scheduledNanos.length];
+    long[] toMajority = new long[scheduledNanos.length];
+    long[] toAll = new long[scheduledNanos.length];
+    for (int i = 0; i < scheduledNanos.length; i++) {
       int event = i;
       long[] sorted = arrivals.stream().mapToLong(a -> a.get(event)).sorted().toArray();
       if (sorted[0] == 0) {
         throw new IllegalStateException("event " + i + " did not arrive at every member");
       }
-      late[i] = toPound[i] - due[i];
-      toMajority[i] = sorted[sorted.length / 2] - due[i];
-      toAll[i] = sorted[sorted.length - 1] - due[i];
+      late[i] = poundArrivalNanos[i] - scheduledNanos[i];
+      toMajority[i] = sorted[sorted.length / 2] - scheduledNanos[i];
+      toAll[i] = sorted[sorted.length - 1] - scheduledNanos[i];
     }
     return new Latencies(
         new LatencySamples(late), new LatencySamples(toMajority), new LatencySamples(toAll));

@@ -31,7 +31,7 @@ final class RollingUpgradeBenchmark {
     Distribution to = Distribution.currentBuild();
     try (FailoverCluster balancers =
         new FailoverCluster(directory, sessions).useSsyncdVersion(from)) {
-      DaemonMember serving = balancers.start();
+      DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
       List<DaemonMember> standbys = balancers.standbys();
       try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
         Instant began = Instant.now();

@@ -47,7 +47,7 @@ final class SessionScalingBenchmark {
   void run(ObjectNode out) throws IOException, InterruptedException {
     try (DaemonCluster cluster =
         SystemBench.baseClusterSpec(directory.resolve("growth"))
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm(SystemBench.FARM, "4x86400")
             .addConfigLine("http.max-sessions = 12000000")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx4g")
@@ -61,10 +61,10 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static void measureAtSize(DaemonCluster cluster, int size, ObjectNode out)
+  private static void measureAtSize(DaemonCluster cluster, int sessionCount, ObjectNode out)
       throws IOException, InterruptedException {
-    out.put("sessions", size);
-    addSessionsAndMeasureRate(cluster, size, out);
+    out.put("sessions", sessionCount);
+    addSessionsAndMeasureRate(cluster, sessionCount, out);
     DaemonMember leader = cluster.awaitLeader();
     DaemonMember follower = cluster.followers().get(0);
     printAndRecordResult(out, "leaderResidentMb", leader.daemon().residentKb() / 1024.0);
@@ -73,7 +73,7 @@ final class SessionScalingBenchmark {
     long start = System.nanoTime();
     leader.sendRequest(ControlCall.request("digest"));
     printAndRecordResult(out, "digestS", LatencyBenchmark.secondsSince(start));
-    measureSnapshot(cluster, leader, size, out);
+    measureSnapshot(cluster, leader, sessionCount, out);
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
 
     follower.kill();
@@ -97,11 +97,13 @@ final class SessionScalingBenchmark {
     startMemberAndMeasureCatchUpSeconds(cluster, next);
   }
 
-  private static void addSessionsAndMeasureRate(DaemonCluster cluster, int size, ObjectNode out) {
+  private static void addSessionsAndMeasureRate(
+      DaemonCluster cluster, int targetSessionCount, ObjectNode out) {
     DaemonMember leader = cluster.awaitLeader();
-    int missing = size - ThroughputBenchmark.replicatedSessionCount(cluster);
+    int missing =
+        targetSessionCount - ThroughputBenchmark.awaitConvergenceAndCountSessions(cluster);
     int timed = Math.min(MAX_TIMED_SESSIONS, missing / 2);
-    String name = Integer.toString(size);
+    String name = Integer.toString(targetSessionCount);
     double unused =
         ThroughputBenchmark.measureSessionRate(cluster, leader, "before" + name, missing - timed);
     long before = totalCpuNanos(cluster);
@@ -123,11 +125,13 @@ final class SessionScalingBenchmark {
    * command triggers the snapshot.
    */
   private static void measureSnapshot(
-      DaemonCluster cluster, DaemonMember leader, int size, ObjectNode out) throws IOException {
+      DaemonCluster cluster, DaemonMember leader, int sessionCount, ObjectNode out)
+      throws IOException {
     long before = countCompletedPurges(leader);
     try (ReplicationGapMonitor gapMonitor =
-        new ReplicationGapMonitor(cluster, leader, "during" + size)) {
-      CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> purge(leader));
+        new ReplicationGapMonitor(cluster, leader, "during" + sessionCount)) {
+      CompletableFuture<Void> purge =
+          CompletableFuture.runAsync(() -> triggerSnapshotWithEmptyPurge(leader));
       cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
       gapMonitor.reset();
       long start = System.nanoTime();
@@ -137,7 +141,7 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static void purge(DaemonMember leader) {
+  private static void triggerSnapshotWithEmptyPurge(DaemonMember leader) {
     try {
       ControlCall.send(
           leader.controlSocket(),

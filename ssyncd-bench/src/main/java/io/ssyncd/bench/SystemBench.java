@@ -54,14 +54,14 @@ public final class SystemBench {
     System.exit(bench.passed ? 0 : 1);
   }
 
-  private void run(String measurements) throws IOException, InterruptedException {
+  private void run(String commaSeparatedBenchmarkNames) throws IOException, InterruptedException {
     out.put("at", Instant.now().toString());
     out.put("cpus", Runtime.getRuntime().availableProcessors());
     out.put("java", Runtime.version().toString());
     out.put("kernel", System.getProperty("os.version"));
     out.put("tls", TLS);
     out.put("durability", DURABILITY.name().toLowerCase(Locale.ROOT));
-    for (String measurement : measurements.split(",", -1)) {
+    for (String measurement : commaSeparatedBenchmarkNames.split(",", -1)) {
       System.err.println("bench: " + measurement);
       switch (measurement) {
         case "rates" ->
@@ -165,7 +165,7 @@ public final class SystemBench {
    * timeout.
    */
   static ClusterSpec threeMemberSpec(Path directory) {
-    return baseClusterSpec(directory).defaultElectionTimeout().addFarm(FARM, "4x86400");
+    return baseClusterSpec(directory).useProductionElectionTimeout().addFarm(FARM, "4x86400");
   }
 
   static void deleteRecursively(Path directory) throws IOException {

@@ -143,10 +143,10 @@ public class TableBenchmark {
             new HttpKey("f1", 0, key.at(1) & 3, key), key.at(0) & 7, address, random.nextLong()));
   }
 
-  private Outcome applyBatchOfPuts(IntFunction<Bytes> keyOf) {
+  private Outcome applyBatchOfPuts(IntFunction<Bytes> keyForIndex) {
     builder.clear();
     for (int i = 0; i < BATCH; i++) {
-      builder.add(createPut(keyOf.apply(i)));
+      builder.add(createPut(keyForIndex.apply(i)));
     }
     return applyOrThrow(builder.encode("lb1", epoch, ++sequence));
   }

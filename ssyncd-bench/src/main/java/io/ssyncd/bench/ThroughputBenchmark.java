@@ -55,9 +55,9 @@ final class ThroughputBenchmark {
     this.directory = directory;
   }
 
-  void run(int count, ObjectNode out) throws IOException, InterruptedException {
-    for (int i = 1; i <= count; i++) {
-      System.err.println("bench: rates, round " + i + " of " + count);
+  void run(int roundCount, ObjectNode out) throws IOException, InterruptedException {
+    for (int i = 1; i <= roundCount; i++) {
+      System.err.println("bench: rates, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("rates" + i));
       measureFdatasyncAndLoopbackLatency(round, rounds);
       measureSsyncd(round.resolve("ssyncd"));
@@ -134,18 +134,18 @@ final class ThroughputBenchmark {
    * three members have applied all sessions.
    */
   static double measureSessionRate(
-      DaemonCluster cluster, DaemonMember leader, String name, int sessions) {
-    int expectedSessions = sessions + replicatedSessionCount(cluster);
+      DaemonCluster cluster, DaemonMember leader, String keyPrefix, int sessions) {
+    int expectedSessions = sessions + awaitConvergenceAndCountSessions(cluster);
     long start = System.nanoTime();
     leader
         .pound(SystemBench.FARM)
-        .generateTraffic(SessionKeyGenerator.withPaddedPrefix(name).prefix(), sessions);
+        .generateTraffic(SessionKeyGenerator.withPaddedPrefix(keyPrefix).prefix(), sessions);
     cluster.awaitSessions(SystemBench.FARM, expectedSessions);
     return sessions * 1e9 / (System.nanoTime() - start);
   }
 
   /** Waits until the members have the same replicated state, and returns its number of sessions. */
-  static int replicatedSessionCount(DaemonCluster cluster) {
+  static int awaitConvergenceAndCountSessions(DaemonCluster cluster) {
     return cluster.awaitConvergence().path("sessions").path("http").path(SystemBench.FARM).asInt();
   }
 
@@ -190,12 +190,12 @@ final class ThroughputBenchmark {
    * Runs the measurement, and records its rate and the number of CPU cores that the load generator
    * used.
    */
-  private void measureAndRecordRate(String name, long generatorPid, RateMeasurement measured)
+  private void measureAndRecordRate(String name, long loadGeneratorPid, RateMeasurement measurement)
       throws IOException, InterruptedException {
-    long before = cpuNanos(generatorPid);
+    long before = cpuNanos(loadGeneratorPid);
     long start = System.nanoTime();
-    rounds.add(name + "PerSecond", measured.measureRatePerSecond());
-    double cores = (cpuNanos(generatorPid) - before) / (double) (System.nanoTime() - start);
+    rounds.add(name + "PerSecond", measurement.measureRatePerSecond());
+    double cores = (cpuNanos(loadGeneratorPid) - before) / (double) (System.nanoTime() - start);
     rounds.add(name + "GeneratorCores", cores);
   }
 

@@ -167,12 +167,13 @@ public final class XtRecentWriteBenchmark {
    *     an idle machine
    */
   private record WriteThroughput(double entriesPerSecond, double entriesPerCpuSecond) {
-    static void writeMediansToJson(List<WriteThroughput> of, ObjectNode out) {
+    static void writeMediansToJson(List<WriteThroughput> roundResults, ObjectNode out) {
       out.put(
-          "entriesPerSecond", median(of.stream().mapToDouble(WriteThroughput::entriesPerSecond)));
+          "entriesPerSecond",
+          median(roundResults.stream().mapToDouble(WriteThroughput::entriesPerSecond)));
       out.put(
           "entriesPerProcessorSecond",
-          median(of.stream().mapToDouble(WriteThroughput::entriesPerCpuSecond)));
+          median(roundResults.stream().mapToDouble(WriteThroughput::entriesPerCpuSecond)));
     }
 
     private static long median(DoubleStream rates) {

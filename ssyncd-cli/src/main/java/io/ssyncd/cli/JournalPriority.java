@@ -34,10 +34,10 @@ public final class JournalPriority extends ClassicConverter {
     journal = journalStream != null && isJournalStream(journalStream, standardError);
   }
 
-  private boolean isJournalStream(String journalStream, Path stream) {
+  private boolean isJournalStream(String journalDeviceAndInode, Path stream) {
     try {
       Map<String, Object> ids = Files.readAttributes(stream, "unix:dev,ino");
-      return journalStream.equals(ids.get("dev") + ":" + ids.get("ino"));
+      return journalDeviceAndInode.equals(ids.get("dev") + ":" + ids.get("ino"));
     } catch (IOException e) {
       // Report the error on standard error, because Logback is still starting and cannot log yet.
       System.err.println(

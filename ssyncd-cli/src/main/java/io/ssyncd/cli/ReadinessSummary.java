@@ -70,8 +70,8 @@ public final class ReadinessSummary {
    * A higher number is worse. A newer ssyncd may report an impact that this version does not know;
    * such an impact ranks like a loss of replicated state.
    */
-  private static int rankByFailoverImpact(ComponentReadiness subject) {
-    return switch (subject.impact()) {
+  private static int rankByFailoverImpact(ComponentReadiness component) {
+    return switch (component.failoverImpact()) {
       case "none" -> 0;
       case "delay" -> 1;
       case "not-replicated" -> 3;
@@ -112,10 +112,10 @@ public final class ReadinessSummary {
    * Describes how a component's problem would affect a failover. The result completes the sentence
    * "A failover would ...", for example with "be delayed".
    */
-  public static String describeImpact(ComponentReadiness subject) {
-    String name = subject.componentName();
+  public static String describeImpact(ComponentReadiness component) {
+    String name = component.componentName();
     boolean stored = name.startsWith("files") || name.startsWith("dataset");
-    return switch (subject.impact()) {
+    return switch (component.failoverImpact()) {
       case "delay" -> "be delayed";
       case "outage" -> "make client requests fail";
       case "not-replicated" -> "stop replication, although clients would still be served";

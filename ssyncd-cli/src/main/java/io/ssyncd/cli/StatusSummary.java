@@ -184,8 +184,8 @@ public final class StatusSummary {
         + "; do not change pound.cfg until all members run this release";
   }
 
-  private static Stream<Warning> warningsOfType(ClusterView status, WarningCatalogue entry) {
-    return status.warnings().stream().map(WarningView::toWarning).filter(entry::matches);
+  private static Stream<Warning> warningsOfType(ClusterView status, WarningCatalogue warningType) {
+    return status.warnings().stream().map(WarningView::toWarning).filter(warningType::matches);
   }
 
   private static Stream<MemberView> members(ClusterView status) {
@@ -193,13 +193,13 @@ public final class StatusSummary {
   }
 
   /** Joins up to three names with commas, and appends the number of remaining names. */
-  public static String joinNames(List<String> all) {
-    if (all.size() <= MAX_NAMES) {
-      return String.join(", ", all);
+  public static String joinNames(List<String> names) {
+    if (names.size() <= MAX_NAMES) {
+      return String.join(", ", names);
     }
-    return String.join(", ", all.subList(0, MAX_NAMES))
+    return String.join(", ", names.subList(0, MAX_NAMES))
         + " and "
-        + (all.size() - MAX_NAMES)
+        + (names.size() - MAX_NAMES)
         + " more";
   }
 }

@@ -77,16 +77,16 @@ public final class TerminalEscaper {
    * Returns the length of the multi-byte UTF-8 sequence at the given index, or 0 if none starts
    * there.
    */
-  private static int utf8Length(String bytes, int at) {
-    int first = bytes.charAt(at);
+  private static int utf8Length(String bytes, int index) {
+    int first = bytes.charAt(index);
     int length =
         first >= 0xc2 && first < 0xe0
             ? 2
             : first >= 0xe0 && first < 0xf0 ? 3 : first >= 0xf0 && first < 0xf5 ? 4 : 0;
-    if (at + length > bytes.length()) {
+    if (index + length > bytes.length()) {
       return 0;
     }
-    for (int k = at + 1; k < at + length; k++) {
+    for (int k = index + 1; k < index + length; k++) {
       if ((bytes.charAt(k) & 0xc0) != 0x80 || bytes.charAt(k) > 0xff) {
         return 0;
       }

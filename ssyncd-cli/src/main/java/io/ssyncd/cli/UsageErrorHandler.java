@@ -56,7 +56,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
         + formatSuggestion(SpellingSuggester.closestMatch(word, parent.subcommands().keySet()));
   }
 
-  private static String formatSuggestion(Optional<String> nearest) {
-    return nearest.map(word -> "; did you mean " + word + "?").orElse("");
+  private static String formatSuggestion(Optional<String> closestMatch) {
+    return closestMatch.map(word -> "; did you mean " + word + "?").orElse("");
   }
 }

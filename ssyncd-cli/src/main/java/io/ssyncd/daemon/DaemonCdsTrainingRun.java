@@ -49,10 +49,13 @@ final class DaemonCdsTrainingRun {
    * @param args the path of an empty working directory, which the caller must clean up
    */
   public static void main(String[] args) throws Exception {
-    System.exit(new DaemonCdsTrainingRun(Path.of(args[0])).runCluster() ? ExitCode.OK : 1);
+    System.exit(
+        new DaemonCdsTrainingRun(Path.of(args[0])).runClusterAndReportIfLeaderElected()
+            ? ExitCode.OK
+            : 1);
   }
 
-  private boolean runCluster() throws Exception {
+  private boolean runClusterAndReportIfLeaderElected() throws Exception {
     Authority authority = Authority.create(directory, "ssyncd");
     List<Integer> ports = findFreePorts();
     for (String member : MEMBERS) {

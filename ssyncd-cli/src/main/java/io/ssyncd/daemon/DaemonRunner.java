@@ -93,7 +93,7 @@ final class DaemonRunner {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runNodeAndReportWhetherDiskFilled(disk, systemd);
+          full = runNodeAndCheckIfFailedOnLowDiskSpace(disk, systemd);
         } catch (LogRefusedException e) {
           full = disk.isFreeSpaceBelowMinimum();
           if (!full) {
@@ -103,7 +103,8 @@ final class DaemonRunner {
         if (!full) {
           break;
         }
-        systemd.setStatusSupplier(() -> SystemdNotifier.Report.running(disk.statusMessage()));
+        systemd.setStatusSupplier(
+            () -> SystemdNotifier.DaemonStatusReport.running(disk.statusMessage()));
         disk.awaitFreeSpace(exitCode);
       } while (!exitCode.isDone());
       return exitCode.getNow(ExitCode.INTERNAL);
@@ -116,7 +117,7 @@ final class DaemonRunner {
    * Runs the member until it stops. Returns true if the member stopped because of an error while
    * disk space was low.
    */
-  private boolean runNodeAndReportWhetherDiskFilled(
+  private boolean runNodeAndCheckIfFailedOnLowDiskSpace(
       FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
@@ -132,12 +133,13 @@ final class DaemonRunner {
       node.show(legacy);
       node.show(control);
       node.show(files);
-      systemd.setStatusSupplier(() -> SystemdNotifier.Report.starting("Replaying the Raft log"));
+      systemd.setStatusSupplier(
+          () -> SystemdNotifier.DaemonStatusReport.starting("Replaying the Raft log"));
       node.start();
       for (OptionalService part : optionalServices.configuredServices()) {
         node.show(part);
         if (part instanceof FileSetDaemonIntegration sets) {
-          registerFileSetReloads(reload, sets);
+          registerFileSetReloadCallbacks(reload, sets);
         }
       }
       // Rename the process to "ssyncd" only after the member has started, because keepalived treats
@@ -147,7 +149,7 @@ final class DaemonRunner {
         ProcessName.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessName.startChildForKeepalivedOnOldKernel(System.getProperty("os.version"), link);
+            ProcessName.startMarkerProcessIfKernelIsOld(System.getProperty("os.version"), link);
       }
       reload
           .register(ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
@@ -203,7 +205,7 @@ final class DaemonRunner {
    * Registers a reload callback for each configured file set. Adding a file set or changing its
    * path needs a restart.
    */
-  private void registerFileSetReloads(ReloadHandler reload, FileSetDaemonIntegration sets) {
+  private void registerFileSetReloadCallbacks(ReloadHandler reload, FileSetDaemonIntegration sets) {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isHeldBy(log.member(), log.self().witness());
@@ -291,7 +293,9 @@ final class DaemonRunner {
           new MetricsServer(
               listen,
               new StatusPage(
-                  listen.getHostString(), overview::currentStatus, overview::chartMetrics),
+                  listen.getHostString(),
+                  overview::currentStatus,
+                  overview::currentChartValuesBySeries),
               node::status,
               node::counters,
               node::logFigures,

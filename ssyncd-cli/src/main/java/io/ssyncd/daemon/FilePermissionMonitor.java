@@ -104,13 +104,14 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   /** Returns one warning for each file or directory that other users can modify. */
-  private List<Warning> findFilesWritableByOthers(Path... owned) {
+  private List<Warning> findFilesWritableByOthers(Path... ownedPaths) {
     Map<String, List<String>> settingsByProblem = new TreeMap<>();
     filesToCheck()
         .forEach(
             (name, file) -> {
               try {
-                for (Strangers.Way problem : new Strangers(owned).ways(Path.of(file.toString()))) {
+                for (Strangers.Way problem :
+                    new Strangers(ownedPaths).ways(Path.of(file.toString()))) {
                   settingsByProblem
                       .computeIfAbsent(problem.text(), text -> new ArrayList<>())
                       .add(name);
@@ -150,7 +151,7 @@ final class FilePermissionMonitor implements StatusPart {
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.ca", tls.ca()));
     if (!cluster.self().witness()) {
-      addFilesUsedOnlyByLoadBalancers(files);
+      addLoadBalancerAndKeepalivedFiles(files);
     }
     return files;
   }
@@ -161,7 +162,7 @@ final class FilePermissionMonitor implements StatusPart {
     set.reload().stream().limit(1).forEach(program -> files.put(name + ".reload", program));
   }
 
-  private void addFilesUsedOnlyByLoadBalancers(Map<String, Object> files) {
+  private void addLoadBalancerAndKeepalivedFiles(Map<String, Object> files) {
     settings.kinds().forEach(kind -> files.putAll(kind.files()));
     NodeConfig.Promotion promotion = settings.node().promotion();
     promotion

@@ -198,7 +198,7 @@ public final class Main implements Callable<Integer> {
     try {
       Optional<Settings> settings =
           PairStartup.resolveSettings(pair, () -> ProcessName.renameCurrentProcess("ssyncd"));
-      return settings.isPresent() ? run(settings.get(), null) : ExitCode.OK;
+      return settings.isPresent() ? runDaemon(settings.get(), null) : ExitCode.OK;
     } catch (PairStartupException e) {
       return reportStartFailure(e.exitCode(), String.valueOf(e.getMessage()));
     }
@@ -226,7 +226,7 @@ public final class Main implements Callable<Integer> {
     }
     return background && !BackgroundLauncher.isBackgroundDaemonProcess()
         ? startInBackground(settings.control().socket(), /* awaitLeadership= */ false)
-        : run(settings, file);
+        : runDaemon(settings, file);
   }
 
   /**
@@ -257,16 +257,19 @@ public final class Main implements Callable<Integer> {
   }
 
   private static List<Warning> collectStartupWarnings(
-      Settings settings, FilePermissionMonitor files, List<Warning> setup) {
-    return Stream.of(settings.warnings(), files.warnings(), setup).flatMap(List::stream).toList();
+      Settings settings, FilePermissionMonitor files, List<Warning> setupWarnings) {
+    return Stream.of(settings.warnings(), files.warnings(), setupWarnings)
+        .flatMap(List::stream)
+        .toList();
   }
 
-  private static int run(Settings settings, @Nullable Path file) throws InterruptedException {
-    FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, file);
+  private static int runDaemon(Settings settings, @Nullable Path configFile)
+      throws InterruptedException {
+    FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
     // Check the settings against this host only if they come from a configuration file. Without a
     // file (two-member pair mode), the addresses come from the host's own interfaces and need no
     // check.
-    List<Warning> setup = file == null ? List.of() : new SetupCheck(settings).warnings();
+    List<Warning> setup = configFile == null ? List.of() : new SetupCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
       logger().warn("{}: {}", warning.code(), warning.text());
       if (BackgroundLauncher.isBackgroundDaemonProcess()) {

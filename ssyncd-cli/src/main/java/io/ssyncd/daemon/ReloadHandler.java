@@ -77,10 +77,10 @@ public final class ReloadHandler implements ControlHandler {
    * Registers a component that applies reloaded values of the configuration keys that match a
    * pattern. Must be called before the first reload request.
    *
-   * @param keys a regular expression that matches the component's configuration keys
+   * @param keyRegex a regular expression that matches the component's configuration keys
    */
-  ReloadHandler register(String keys, Reloadable component) {
-    components.put(Pattern.compile(keys), component);
+  ReloadHandler register(String keyRegex, Reloadable component) {
+    components.put(Pattern.compile(keyRegex), component);
     return this;
   }
 
@@ -152,10 +152,10 @@ public final class ReloadHandler implements ControlHandler {
    * Returns the keys whose new value differs from the value in effect, plus the keys that
    * previously failed to apply.
    */
-  private SortedSet<String> findChangedKeys(SortedMap<String, String> next) {
+  private SortedSet<String> findChangedKeys(SortedMap<String, String> newValues) {
     SortedSet<String> changed = new TreeSet<>(appliedValues.keySet());
-    changed.addAll(next.keySet());
-    changed.removeIf(key -> Objects.equals(appliedValues.get(key), next.get(key)));
+    changed.addAll(newValues.keySet());
+    changed.removeIf(key -> Objects.equals(appliedValues.get(key), newValues.get(key)));
     changed.addAll(failedKeys);
     return changed;
   }

@@ -10,9 +10,9 @@ import java.util.function.Predicate;
  * for a farm, table or map. Reopening is required if a setting of that farm, table or map has
  * changed. It is also required if a setting of the whole record kind, such as http, has changed.
  *
- * @param keys the configuration keys that changed
+ * @param changedKeys the configuration keys that changed
  */
-record ReopenAfterReloadPredicate(Collection<String> keys) implements Predicate<Feed> {
+record ReopenAfterReloadPredicate(Collection<String> changedKeys) implements Predicate<Feed> {
   /**
    * Matches the configuration keys that can change without reopening the connection to Pound or the
    * kernel. These keys end in {@code enabled}, {@code materialise} or {@code materialise-interval}.
@@ -26,7 +26,7 @@ record ReopenAfterReloadPredicate(Collection<String> keys) implements Predicate<
     String kind = feed.kind().word() + ".";
     String farms = kind + "farms.";
     String own = ConfigUtil.joinPath(feed.kind().word(), "farms", feed.name());
-    return keys.stream()
+    return changedKeys.stream()
         .filter(key -> key.startsWith(kind) && !key.matches(KEYS_WITHOUT_REOPEN))
         .anyMatch(key -> !key.startsWith(farms) || key.equals(own) || key.startsWith(own + "."));
   }

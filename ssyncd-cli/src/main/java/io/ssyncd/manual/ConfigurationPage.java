@@ -88,7 +88,7 @@ public final class ConfigurationPage {
               setting.type(),
               escapeMarkdown(describeDefault(setting)),
               setting.isReloadable() ? "reload" : "restart",
-              escapeMarkdown(setting.meaning()));
+              escapeMarkdown(setting.helpText()));
       page.append("| ").append(row).append(" |\n");
     }
     return page.toString();
@@ -98,7 +98,7 @@ public final class ConfigurationPage {
     if (setting.required()) {
       return "required";
     }
-    return setting.fallback().isEmpty() ? "not set" : setting.fallback();
+    return setting.defaultValue().isEmpty() ? "not set" : setting.defaultValue();
   }
 
   private static String escapeMarkdown(String text) {

@@ -167,7 +167,7 @@ public final class ManPageGenerator {
         before = group;
       }
       page.appendDefinitionTerm(setting.path())
-          .appendText(setting.meaning())
+          .appendText(setting.helpText())
           .appendIndentedParagraph(setting.describeTypeAndDefault());
       page.appendText(
           setting.isReloadable() ? "Applied by ssyncdctl reload." : "A change needs a restart.");

@@ -7,15 +7,19 @@ import java.util.regex.Pattern;
  * The configuration of one replicated dataset on this host.
  *
  * @param name the dataset's name, which is the same on all members
- * @param live where applications use the data on the leader: a ZFS dataset, or the path of a btrfs
- *     subvolume
- * @param copies where read-only replicas are stored: a ZFS dataset in the same pool, or a directory
- *     on the same mount. It is created if missing, and datasets may share it
- * @param unreplicated the mount points and nested subvolumes that are known not to be replicated,
- *     relative to the dataset's directory
+ * @param liveLocation where applications use the data on the leader: a ZFS dataset, or the path of
+ *     a btrfs subvolume
+ * @param replicaLocation where read-only replicas are stored: a ZFS dataset in the same pool, or a
+ *     directory on the same mount. It is created if missing, and datasets may share it
+ * @param unreplicatedPaths the mount points and nested subvolumes that are known not to be
+ *     replicated, relative to the dataset's directory
  */
 public record Dataset(
-    String name, FileSystem fileSystem, String live, String copies, List<String> unreplicated) {
+    String name,
+    FileSystem fileSystem,
+    String liveLocation,
+    String replicaLocation,
+    List<String> unreplicatedPaths) {
   /** The maximum number of replicated datasets on one member. */
   public static final int MAX_DATASETS = 16;
 
@@ -41,7 +45,7 @@ public record Dataset(
       throw new IllegalArgumentException(
           "a dataset name must consist of 1 to 48 letters, digits, _ or -");
     }
-    unreplicated = List.copyOf(unreplicated);
+    unreplicatedPaths = List.copyOf(unreplicatedPaths);
   }
 
   /** Creates the configuration of a dataset that has no unreplicated paths. */
@@ -50,11 +54,11 @@ public record Dataset(
   }
 
   /**
-   * Returns whether {@code path} is at or below one of the configured {@link #unreplicated} paths.
-   * Those paths are relative to {@code directory}.
+   * Returns whether {@code path} is at or below one of the configured {@link #unreplicatedPaths}
+   * paths. Those paths are relative to {@code directory}.
    */
-  public boolean isKnownUnreplicated(String directory, String path) {
-    return unreplicated.stream()
+  public boolean isConfiguredAsUnreplicated(String directory, String path) {
+    return unreplicatedPaths.stream()
         .anyMatch(known -> (path + "/").startsWith(directory + "/" + known + "/"));
   }
 }

@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
  * Manages one ZFS or btrfs dataset on the local disk. The dataset is either live (writable by
  * applications) or a read-only replica. Used by one thread.
  *
- * <p>To make a replica live, call {@link #prepareToGoLive} and then {@link #goLive}. To turn a live
- * dataset into a replica, call {@link #takeOffline}, take a last snapshot, and call {@link
- * #convertToReplica}.
+ * <p>To make a replica live, call {@link #prepareToPromoteReplica} and then {@link
+ * #makeAvailableToApplications}. To turn a live dataset into a replica, call {@link #takeOffline},
+ * take a last snapshot, and call {@link #convertToReplica}.
  *
  * <p>The process may crash between any two commands. After {@link #recoverInterruptedOperations},
  * the disk has a complete snapshot that is at least as new as the last complete one before the
@@ -44,7 +44,7 @@ public interface DatasetDriver {
    * dataset that is being moved to or from that location also counts. Returns null if there is no
    * such dataset.
    */
-  @Nullable String liveId() throws IOException;
+  @Nullable String liveDatasetId() throws IOException;
 
   /** Returns the snapshots that ssyncd manages in the replica or the live dataset, oldest first. */
   List<DatasetSnapshot> snapshots() throws IOException;
@@ -60,7 +60,7 @@ public interface DatasetDriver {
    * Cheaply checks whether the live dataset may have changed since a snapshot. The result may lag
    * by a few seconds.
    */
-  boolean mayHaveChanged(GenerationName since) throws IOException;
+  boolean mayHaveChangedSinceSnapshot(GenerationName snapshot) throws IOException;
 
   /**
    * Takes a snapshot of the live dataset, even if it has been taken offline.
@@ -86,32 +86,33 @@ public interface DatasetDriver {
    * Rolls the replica back to a generation (snapshot), and moves all later data into a preserved
    * copy.
    *
-   * @param to the generation to return to, or null to move the entire replica into a preserved copy
+   * @param targetSnapshot the generation to return to, or null to move the entire replica into a
+   *     preserved copy
    */
-  void rollBackReplica(@Nullable GenerationName to, long epoch) throws IOException;
+  void rollBackReplica(@Nullable GenerationName targetSnapshot, long epoch) throws IOException;
 
   /**
    * Prepares to make the replica's newest snapshot writable for applications. Returns the ID that
-   * {@link #liveId} will report after {@link #goLive}.
+   * {@link #liveDatasetId} will report after {@link #makeAvailableToApplications}.
    */
-  String prepareToGoLive(GenerationName newest, long epoch) throws IOException;
+  String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException;
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
-   * there. Call this after {@link #prepareToGoLive}, or to undo {@link #takeOffline}.
+   * there. Call this after {@link #prepareToPromoteReplica}, or to undo {@link #takeOffline}.
    */
-  void goLive(long epoch) throws IOException;
+  void makeAvailableToApplications(long epoch) throws IOException;
 
   /**
    * Returns an object from which another member can pull the given generation (snapshot). The
    * generation must be complete on this disk.
    */
-  SnapshotOffer createOffer(GenerationName name) throws IOException;
+  SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException;
 
   /**
    * Updates the local replica to the given generation (snapshot) by pulling it from another member.
    */
-  void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
+  void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException;
 
   /**
    * Removes obsolete snapshots from replication without losing data.
@@ -122,10 +123,11 @@ public interface DatasetDriver {
    * <p>Any other snapshot is kept until an operator drops it (a "preserved copy"). A snapshot on
    * which such a copy depends is never destroyed.
    *
-   * @param bases the snapshots that other members need for incremental transfers; they are kept as
-   *     bookmarks if the file system supports bookmarks
+   * @param incrementalBases the snapshots that other members need for incremental transfers; they
+   *     are kept as bookmarks if the file system supports bookmarks
    */
-  void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException;
+  void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> incrementalBases)
+      throws IOException;
 
   /**
    * Returns the state of this dataset's disk: free space, data that was set aside for the operator,
@@ -143,21 +145,22 @@ public interface DatasetDriver {
   /**
    * The state of a dataset's disk.
    *
-   * @param preservedCopies the names of the preserved copies in {@link Dataset#copies}
-   * @param unreplicated the subvolumes and mount points below the live dataset, which snapshots do
-   *     not include; omits those in {@link Dataset#unreplicated}
+   * @param preservedCopies the names of the preserved copies in {@link Dataset#replicaLocation}
+   * @param unreplicatedPaths the subvolumes and mount points below the live dataset, which
+   *     snapshots do not include; omits those in {@link Dataset#unreplicatedPaths}
    * @param supportsBookmarks whether an incremental transfer can start at a destroyed snapshot
-   * @param strayPaths the paths whose files {@link #goLive} would move into a preserved copy
-   * @param obstacles the reasons why {@link #goLive} would fail
+   * @param strayPaths the paths whose files {@link #makeAvailableToApplications} would move into a
+   *     preserved copy
+   * @param promotionBlockers the reasons why {@link #makeAvailableToApplications} would fail
    */
   record DiskStatus(
       long freeBytes,
       long totalBytes,
       List<String> preservedCopies,
-      List<String> unreplicated,
+      List<String> unreplicatedPaths,
       boolean supportsBookmarks,
       List<String> strayPaths,
-      List<String> obstacles) {
+      List<String> promotionBlockers) {
     /** The status before the disk is first inspected. */
     public static final DiskStatus UNKNOWN =
         new DiskStatus(

@@ -39,8 +39,8 @@ public record DatasetStatus(
    * The status of one member's replica.
    *
    * @param generation its newest complete generation; null if it has none
-   * @param age the time since the replica was last known to equal the live dataset, which bounds
-   *     the data loss of a failover; null if it has no generation
+   * @param timeSinceInSync the time since the replica was last known to equal the live dataset,
+   *     which bounds the data loss of a failover; null if it has no generation
    * @param bytesBehind the approximate number of bytes written between its generation and the
    *     newest one
    */
@@ -49,7 +49,7 @@ public record DatasetStatus(
       boolean reachable,
       State state,
       @Nullable GenerationName generation,
-      @Nullable Duration age,
+      @Nullable Duration timeSinceInSync,
       long bytesBehind) {}
 
   /** How a replica compares with the leader's newest snapshot of the dataset. */

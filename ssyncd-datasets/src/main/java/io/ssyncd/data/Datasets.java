@@ -32,7 +32,7 @@ public interface Datasets extends AutoCloseable {
   Generation takeSnapshot(String set) throws IOException;
 
   /** Updates this member's replica to the newest generation now, and returns that generation. */
-  Generation pull(String set) throws IOException;
+  Generation updateLocalReplica(String set) throws IOException;
 
   /**
    * Destroys a preserved copy listed in {@link DatasetStatus#preservedCopies}.

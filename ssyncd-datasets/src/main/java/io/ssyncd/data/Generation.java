@@ -6,12 +6,12 @@ import org.jspecify.annotations.Nullable;
  * A snapshot of a dataset, as recorded in the Raft log. Times are milliseconds since 1970 by the
  * clock of the member that took the snapshot.
  *
- * @param confirmedMs when the live dataset was last confirmed to equal this snapshot
+ * @param lastConfirmedCurrentMs when the live dataset was last confirmed to equal this snapshot
  * @param totalWrittenBytes the approximate number of bytes changed by this and all earlier
  *     generations
  */
 public record Generation(
-    DatasetSnapshot snapshot, long takenMs, long confirmedMs, long totalWrittenBytes) {
+    DatasetSnapshot snapshot, long takenMs, long lastConfirmedCurrentMs, long totalWrittenBytes) {
   public GenerationName name() {
     return snapshot.name();
   }

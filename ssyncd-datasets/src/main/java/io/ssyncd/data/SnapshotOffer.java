@@ -14,7 +14,7 @@ public interface SnapshotOffer {
    * Returns the ZFS datasets (parents first), or the single btrfs subvolume, that the offered
    * snapshot covers.
    */
-  List<Part> parts();
+  List<DatasetOrSubvolume> parts();
 
   /**
    * Returns how many of the offered ZFS datasets or btrfs subvolumes may be transferred
@@ -35,16 +35,18 @@ public interface SnapshotOffer {
    *
    * @param path the path below the top dataset: empty, or such as {@code /a/deep}
    * @param id the ID of this part's snapshot in the offered generation
-   * @param bases the IDs of the earlier snapshots at which an incremental transfer can start
+   * @param incrementalBaseIds the IDs of the earlier snapshots at which an incremental transfer can
+   *     start
    * @param properties the properties to set on the replica
    */
-  record Part(String path, String id, List<String> bases, Map<String, String> properties) {
+  record DatasetOrSubvolume(
+      String path, String id, List<String> incrementalBaseIds, Map<String, String> properties) {
     /**
      * Returns whether a replica can be updated without a full transfer, given the ID of its newest
      * snapshot. Also returns true if the replica is already up to date.
      */
     public boolean canUpdateIncrementallyFrom(String snapshotId) {
-      return id.equals(snapshotId) || bases.contains(snapshotId);
+      return id.equals(snapshotId) || incrementalBaseIds.contains(snapshotId);
     }
   }
 
@@ -52,8 +54,9 @@ public interface SnapshotOffer {
    * A request for the {@code zfs send} or {@code btrfs send} stream of one ZFS dataset or btrfs
    * subvolume.
    *
-   * @param base one of {@link Part#bases}; empty for a full stream
-   * @param token the ZFS resume token of an interrupted stream; otherwise empty
+   * @param baseSnapshotId one of {@link DatasetOrSubvolume#incrementalBaseIds}; empty for a full
+   *     stream
+   * @param resumeToken the ZFS resume token of an interrupted stream; otherwise empty
    */
-  record StreamRequest(String path, String base, String token) {}
+  record StreamRequest(String path, String baseSnapshotId, String resumeToken) {}
 }

@@ -21,14 +21,14 @@ public record SnapshotRetention(int seconds, int minutes, int hours, int days) {
    */
   public Set<GenerationName> selectRetained(List<Generation> all) {
     Set<GenerationName> retained = new HashSet<>();
-    selectRetained(all, Math.max(1, seconds), TimeUnit.SECONDS, retained);
-    selectRetained(all, minutes, TimeUnit.MINUTES, retained);
-    selectRetained(all, hours, TimeUnit.HOURS, retained);
-    selectRetained(all, days, TimeUnit.DAYS, retained);
+    retainNewestOfEachPeriod(all, Math.max(1, seconds), TimeUnit.SECONDS, retained);
+    retainNewestOfEachPeriod(all, minutes, TimeUnit.MINUTES, retained);
+    retainNewestOfEachPeriod(all, hours, TimeUnit.HOURS, retained);
+    retainNewestOfEachPeriod(all, days, TimeUnit.DAYS, retained);
     return retained;
   }
 
-  private static void selectRetained(
+  private static void retainNewestOfEachPeriod(
       List<Generation> all, int count, TimeUnit period, Set<GenerationName> retained) {
     Set<Long> periods = new HashSet<>();
     for (int i = all.size() - 1; i >= 0 && periods.size() < count; i--) {

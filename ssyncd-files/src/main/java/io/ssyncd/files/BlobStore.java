@@ -54,10 +54,10 @@ public interface BlobStore {
   long size(Hash hash);
 
   /**
-   * Sets the condition for throttling. While {@code hasTraffic} returns true, this store and the
-   * file set directories that use it limit their CPU and disk use.
+   * Sets the condition for throttling. While {@code isReplicatingSessions} returns true, this store
+   * and the file set directories that use it limit their CPU and disk use.
    */
-  void throttleWhile(BooleanSupplier hasTraffic);
+  void throttleWhile(BooleanSupplier isReplicatingSessions);
 
   /** Deletes all blobs except the given ones. */
   void retainOnly(Collection<Hash> referenced) throws IOException;

@@ -9,18 +9,18 @@ package io.ssyncd.files;
  * @param copy the path of the conflict copy, relative to that directory; empty if there is no copy
  * @param base the version that the directory held before, or 0 for none
  * @param version the version that overwrote the edit
- * @param undone the owner and mode that the user had set, formatted by {@link
+ * @param undoneOwnerAndMode the owner and mode that the user had set, formatted by {@link
  *     UndoneChanges#describeOwnerAndMode}; empty if there is a copy
  */
 public record DisplacedEdit(
-    String path, String copy, Cause cause, long base, long version, String undone) {
+    String path, String copy, Cause cause, long base, long version, String undoneOwnerAndMode) {
   /** Creates the record for an edit that has a conflict copy. */
   public DisplacedEdit(String path, String copy, Cause cause, long base, long version) {
     this(path, copy, cause, base, version, "");
   }
 
   public boolean hasCopy() {
-    return undone.isEmpty();
+    return undoneOwnerAndMode.isEmpty();
   }
 
   /**

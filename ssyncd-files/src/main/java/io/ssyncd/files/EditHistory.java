@@ -30,7 +30,7 @@ public final class EditHistory {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));
     base.keySet().stream().filter(path -> !local.containsKey(path)).forEach(deleted::add);
     historyByPath.keySet().removeIf(path -> !local.containsKey(path) && !base.containsKey(path));
-    historyByPath.forEach((path, seen) -> discardHistoryUpToBaseContent(base, path, seen));
+    historyByPath.forEach((path, seen) -> trimHistoryThroughInstalledContent(base, path, seen));
     for (TreeEntry entry : local.values()) {
       if (ThreeWayMerge.hasSameContent(entry, base.get(entry.path()))) {
         historyByPath.remove(entry.path());
@@ -50,11 +50,11 @@ public final class EditHistory {
    * removes that entry and all older ones. A later version that restores one of the removed
    * contents then counts as a new change.
    */
-  private static void discardHistoryUpToBaseContent(
-      Map<String, TreeEntry> base, String path, List<TreeEntry> seen) {
-    for (int at = seen.size() - 1; at >= 0; at--) {
-      if (ThreeWayMerge.hasSameContent(seen.get(at), base.get(path))) {
-        seen.subList(0, at + 1).clear();
+  private static void trimHistoryThroughInstalledContent(
+      Map<String, TreeEntry> base, String path, List<TreeEntry> observedEntries) {
+    for (int at = observedEntries.size() - 1; at >= 0; at--) {
+      if (ThreeWayMerge.hasSameContent(observedEntries.get(at), base.get(path))) {
+        observedEntries.subList(0, at + 1).clear();
         return;
       }
     }

@@ -74,9 +74,10 @@ public interface FileSets extends AutoCloseable {
   /**
    * Returns the file list of a version or of a member's directory.
    *
-   * @param of a version number or a member name; empty for this member's live directory
+   * @param versionOrMemberName a version number or a member name; empty for this member's live
+   *     directory
    */
-  CompletableFuture<Manifest> manifest(String set, String of);
+  CompletableFuture<Manifest> manifest(String set, String versionOrMemberName);
 
   /**
    * Reads at most {@code maxBytes} bytes of the file content with the given hash, from this host or

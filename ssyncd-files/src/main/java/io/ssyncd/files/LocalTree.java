@@ -79,11 +79,11 @@ public interface LocalTree extends AutoCloseable {
    * Prepares the live directory for publishing: stores its contents as blobs and runs the check
    * command.
    *
-   * @param before the previous version; the directory is refused if more than half of its files are
-   *     missing
+   * @param previousVersion the previous version; the directory is refused if more than half of its
+   *     files are missing
    * @param force whether to skip that safety check
    */
-  Manifest prepareForPublishing(Manifest before, boolean force)
+  Manifest prepareForPublishing(Manifest previousVersion, boolean force)
       throws IOException, RefusedException;
 
   /**
@@ -130,12 +130,12 @@ public interface LocalTree extends AutoCloseable {
    * @param cause the reason for the installation, which decides whether non-conflicting local edits
    *     are kept. They are never kept on the first installation, or if the directory has lost most
    *     of its files
-   * @param preserveBase true to also back up the files of the replaced version; needed if this
-   *     member published that version and its rollout never completed
+   * @param backUpReplacedVersion true to also back up the files of the replaced version; needed if
+   *     this member published that version and its rollout never completed
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
-      long version, Manifest next, DisplacedEdit.Cause cause, boolean preserveBase)
+      long version, Manifest next, DisplacedEdit.Cause cause, boolean backUpReplacedVersion)
       throws IOException;
 
   /**
@@ -150,7 +150,8 @@ public interface LocalTree extends AutoCloseable {
 
   /** Merges a staged version into the live directory. */
   default boolean installVersion(long version, Manifest next) throws IOException {
-    return installVersion(version, next, DisplacedEdit.Cause.CONFLICT, /* preserveBase= */ false);
+    return installVersion(
+        version, next, DisplacedEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);
   }
 
   /**
@@ -181,7 +182,8 @@ public interface LocalTree extends AutoCloseable {
    *
    * @return false if a copy is still open for writing; the caller must then retry
    */
-  boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException;
+  boolean deleteConflictCopiesContainedIn(long version, Manifest rolledOutManifest)
+      throws IOException;
 
   /**
    * Clears the list that {@link #displacedEdits} returns. The conflict copies stay on disk, and may
@@ -193,7 +195,7 @@ public interface LocalTree extends AutoCloseable {
    * Marks the given version as installed, because this member published it from its own directory.
    * Edits made since the publication are kept.
    */
-  void markPublished(long version, Manifest ours) throws IOException;
+  void markPublished(long version, Manifest publishedManifest) throws IOException;
 
   /** Discards a staged version. */
   void discardStagedVersion(long version) throws IOException;

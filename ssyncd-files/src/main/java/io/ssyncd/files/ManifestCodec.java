@@ -120,7 +120,7 @@ public final class ManifestCodec {
     return new Manifest(entries);
   }
 
-  private static TreeEntry readEntry(DataInputStream in, Map<String, String> names)
+  private static TreeEntry readEntry(DataInputStream in, Map<String, String> internedAccountNames)
       throws IOException {
     int code = in.readUnsignedByte();
     if (code < 1 || code > TreeEntry.Type.values().length) {
@@ -129,8 +129,8 @@ public final class ManifestCodec {
     TreeEntry.Type type = TreeEntry.Type.values()[code - 1];
     String path = in.readUTF();
     int mode = in.readUnsignedShort();
-    String owner = names.computeIfAbsent(in.readUTF(), name -> name);
-    String group = names.computeIfAbsent(in.readUTF(), name -> name);
+    String owner = internedAccountNames.computeIfAbsent(in.readUTF(), name -> name);
+    String group = internedAccountNames.computeIfAbsent(in.readUTF(), name -> name);
     long modifiedMs = in.readLong();
     long size = 0;
     Hash hash = null;

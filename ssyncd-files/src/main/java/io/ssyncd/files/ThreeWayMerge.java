@@ -107,20 +107,21 @@ public final class ThreeWayMerge {
    * Returns a copy of the entry {@code content} that has the owner, group and mode of the entry
    * {@code access}.
    *
-   * @param revoked the permission bits to clear, because the local or the incoming change has
-   *     removed them
+   * @param modeBitsToClear the permission bits to clear, because the local or the incoming change
+   *     has removed them
    */
-  private static TreeEntry withOwnerAndModeOf(TreeEntry content, TreeEntry access, int revoked) {
+  private static TreeEntry withOwnerAndModeOf(
+      TreeEntry contentSource, TreeEntry ownerAndModeSource, int modeBitsToClear) {
     return new TreeEntry(
-        content.path(),
-        content.type(),
-        access.mode() & ~revoked,
-        access.owner(),
-        access.group(),
-        content.modifiedMs(),
-        content.size(),
-        content.hash(),
-        content.target());
+        contentSource.path(),
+        contentSource.type(),
+        ownerAndModeSource.mode() & ~modeBitsToClear,
+        ownerAndModeSource.owner(),
+        ownerAndModeSource.group(),
+        contentSource.modifiedMs(),
+        contentSource.size(),
+        contentSource.hash(),
+        contentSource.target());
   }
 
   /**

@@ -28,7 +28,7 @@ public final class UndoneChanges {
    * @param result the entries after the installation
    * @return each affected path, with a description of its state in {@code edited}
    */
-  public static SortedMap<String, String> findUndone(
+  public static SortedMap<String, String> findRevertedChanges(
       Map<String, TreeEntry> base, Map<String, TreeEntry> edited, Map<String, TreeEntry> result) {
     SortedMap<String, String> undone = new TreeMap<>();
     for (TreeEntry now : result.values()) {

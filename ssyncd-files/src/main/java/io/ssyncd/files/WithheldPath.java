@@ -34,14 +34,14 @@ public record WithheldPath(String path, Cause cause) {
   }
 
   /** Returns a message that lists the first few paths with their causes, and counts the rest. */
-  public static String describe(List<WithheldPath> all) {
+  public static String describe(List<WithheldPath> withheldPaths) {
     String named =
-        all.stream()
+        withheldPaths.stream()
             .limit(MAX_LISTED_PATHS)
             .map(each -> each.path + " " + each.cause.text)
             .collect(Collectors.joining("; "));
-    return all.size() > MAX_LISTED_PATHS
-        ? named + "; and " + (all.size() - MAX_LISTED_PATHS) + " more files"
+    return withheldPaths.size() > MAX_LISTED_PATHS
+        ? named + "; and " + (withheldPaths.size() - MAX_LISTED_PATHS) + " more files"
         : named;
   }
 
@@ -49,11 +49,13 @@ public record WithheldPath(String path, Cause cause) {
    * Returns the exception for an operation that fails because the given paths cannot be published
    * at present. The list must not be empty.
    */
-  public static RefusedException toException(String prefix, List<WithheldPath> all) {
+  public static RefusedException toException(
+      String messagePrefix, List<WithheldPath> withheldPaths) {
     boolean temporary =
-        all.stream().allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
+        withheldPaths.stream()
+            .allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
     return new RefusedException(
         temporary ? RefusedException.RefusalReason.BUSY : RefusedException.RefusalReason.UNSAFE,
-        prefix + describe(all));
+        messagePrefix + describe(withheldPaths));
   }
 }

@@ -208,22 +208,22 @@ public final class BatchBuilder {
    * Allocates a buffer for the complete log entry, and writes the leading fields up to and
    * including the entry type.
    */
-  private ByteBuffer allocateEntry(int type, int header) {
+  private ByteBuffer allocateEntry(int type, int headerBytes) {
     // EntryCodec.allocateEntry expects the length without the two bytes for the format version and
     // entry type. The header size includes those bytes, so subtract them.
-    int length = header - 2 + scopes.position() + mutations.position();
+    int length = headerBytes - 2 + scopes.position() + mutations.position();
     return EntryCodec.allocateEntry(forms, type, length);
   }
 
-  private static void writeMutation(Mutation mutation, int scope, ByteBuffer to) {
+  private static void writeMutation(Mutation mutation, int scopeIndex, ByteBuffer to) {
     if (mutation instanceof Mutation.Put put) {
-      to.put((byte) EntryCodec.PUT).putShort((short) scope);
+      to.put((byte) EntryCodec.PUT).putShort((short) scopeIndex);
       RecordCodec.write(put.session(), to);
     } else if (mutation instanceof Mutation.Delete delete) {
-      to.put((byte) EntryCodec.DELETE).putShort((short) scope);
+      to.put((byte) EntryCodec.DELETE).putShort((short) scopeIndex);
       RecordCodec.writeKey(delete.key(), to);
     } else {
-      to.put((byte) EntryCodec.CLEAR_SCOPE).putShort((short) scope);
+      to.put((byte) EntryCodec.CLEAR_SCOPE).putShort((short) scopeIndex);
     }
   }
 

@@ -275,7 +275,7 @@ public final class EntryCodec {
       }
       byte[] name = scope == null ? new byte[0] : encodeUtf8(scope.name());
       int length = 16 + 3 + (scope == null ? 0 : 1 + name.length);
-      ByteBuffer to = allocateEntry(forms(clear.kind()), COMMAND, length);
+      ByteBuffer to = allocateEntry(requiredFormatExtensions(clear.kind()), COMMAND, length);
       putUuid(to, command.request()).put((byte) CLEAR).put((byte) clear.kind().code());
       return scope == null ? to.put((byte) 0).array() : putName(to.put((byte) 1), name).array();
     } else if (operation instanceof Entry.Operation.StartFeed start) {
@@ -284,11 +284,12 @@ public final class EntryCodec {
     return encode(command.request(), STOP_FEED, ((Entry.Operation.StopFeed) operation).feed());
   }
 
-  private static byte[] encode(UUID request, int operation, Feed feed) {
+  private static byte[] encode(UUID request, int operationCode, Feed feed) {
     byte[] name = encodeUtf8(feed.name());
-    ByteBuffer to = allocateEntry(forms(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
+    ByteBuffer to =
+        allocateEntry(requiredFormatExtensions(feed.kind()), COMMAND, 16 + 2 + 1 + name.length);
     putUuid(to, request);
-    return putName(to.put((byte) operation).put((byte) feed.kind().code()), name).array();
+    return putName(to.put((byte) operationCode).put((byte) feed.kind().code()), name).array();
   }
 
   private static ByteBuffer allocateEntry(int type, int length) {
@@ -299,13 +300,14 @@ public final class EntryCodec {
    * Allocates an entry's buffer and writes the header up to the entry type, leaving {@code length}
    * bytes for the body.
    */
-  static ByteBuffer allocateEntry(Set<Integer> forms, int type, int length) {
-    ByteBuffer to = ByteBuffer.allocate(2 + formatExtensionListSize(forms.size()) + length);
-    if (forms.isEmpty()) {
+  static ByteBuffer allocateEntry(Set<Integer> formatExtensions, int type, int length) {
+    ByteBuffer to =
+        ByteBuffer.allocate(2 + formatExtensionListSize(formatExtensions.size()) + length);
+    if (formatExtensions.isEmpty()) {
       to.put((byte) VERSION);
     } else {
-      to.put((byte) VERSION_WITH_FORMS).put((byte) forms.size());
-      forms.forEach(form -> to.put(form.byteValue()));
+      to.put((byte) VERSION_WITH_FORMS).put((byte) formatExtensions.size());
+      formatExtensions.forEach(form -> to.put(form.byteValue()));
     }
     return to.put((byte) type);
   }
@@ -314,11 +316,11 @@ public final class EntryCodec {
    * Returns how many bytes a log entry's header needs to list the given number of format
    * extensions. A format extension is an optional feature that a member needs to apply the entry.
    */
-  static int formatExtensionListSize(int forms) {
-    return forms == 0 ? 0 : 1 + forms;
+  static int formatExtensionListSize(int extensionCount) {
+    return extensionCount == 0 ? 0 : 1 + extensionCount;
   }
 
-  private static Set<Integer> forms(Kind kind) {
+  private static Set<Integer> requiredFormatExtensions(Kind kind) {
     return kind.isReadByAll() ? Set.of() : Set.of(kind.code());
   }
 
@@ -330,8 +332,8 @@ public final class EntryCodec {
     return to.put((byte) name.length).put(name);
   }
 
-  static int batchHeaderSize(byte[] ingester) {
-    return MAX_BATCH_HEADER - MAX_MEMBER_BYTES + ingester.length;
+  static int batchHeaderSize(byte[] proposerName) {
+    return MAX_BATCH_HEADER - MAX_MEMBER_BYTES + proposerName.length;
   }
 
   static byte[] encodeMemberName(String name) {

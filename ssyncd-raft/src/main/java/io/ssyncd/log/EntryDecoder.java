@@ -174,10 +174,10 @@ final class EntryDecoder {
     }
   }
 
-  private int readPositiveInt(String what) throws MalformedEntryException {
-    long number = reader.readU32(what);
+  private int readPositiveInt(String fieldDescription) throws MalformedEntryException {
+    long number = reader.readU32(fieldDescription);
     if (number < 1 || number > Integer.MAX_VALUE) {
-      throw reader.malformedException(what + " is " + number);
+      throw reader.malformedException(fieldDescription + " is " + number);
     }
     return (int) number;
   }
@@ -196,14 +196,15 @@ final class EntryDecoder {
     return List.of(mutations);
   }
 
-  private int readBoundedCount(String what, int maxCount) throws MalformedEntryException {
-    int count = reader.readU16("number of " + what);
+  private int readBoundedCount(String itemDescription, int maxCount)
+      throws MalformedEntryException {
+    int count = reader.readU16("number of " + itemDescription);
     if (count > maxCount || count * MIN_ELEMENT_BYTES > reader.remaining()) {
       throw reader.malformedException(
           "the batch declares "
               + count
               + " "
-              + what
+              + itemDescription
               + ", but only "
               + reader.remaining()
               + " bytes remain");
@@ -260,7 +261,7 @@ final class EntryDecoder {
     return present == 1 ? new Scope(kind, readName("scope")) : null;
   }
 
-  private String readName(String nameType) throws MalformedEntryException {
-    return interner.name(reader.readString("name of the " + nameType));
+  private String readName(String fieldDescription) throws MalformedEntryException {
+    return interner.name(reader.readString("name of the " + fieldDescription));
   }
 }

@@ -64,7 +64,7 @@ public final class SharedKey {
     if (!Files.readAttributes(file, BasicFileAttributes.class).isRegularFile()) {
       throw new IOException("the key file " + file + " is not a regular file");
     }
-    requirePrivate(file);
+    requireKeyFileIsPrivate(file);
     byte[] all;
     try (InputStream in = Files.newInputStream(file)) {
       all = in.readNBytes(MAX_BYTES + 1);
@@ -91,7 +91,7 @@ public final class SharedKey {
     return new SharedKey(Arrays.copyOf(all, length));
   }
 
-  private static void requirePrivate(Path file) throws IOException {
+  private static void requireKeyFileIsPrivate(Path file) throws IOException {
     Object owner = Files.getAttribute(file, "unix:uid");
     Object self = Files.getAttribute(Path.of("/proc/self"), "unix:uid");
     if (!owner.equals(self) && !owner.equals(0)) {

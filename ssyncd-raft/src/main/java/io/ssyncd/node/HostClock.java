@@ -144,12 +144,12 @@ public final class HostClock {
   /**
    * Stores the other members' clock readings, from whose median the cluster-wide time is derived.
    *
-   * @param aheadOfSteadyMs how far each other member's wall clock is ahead of this host's monotonic
-   *     clock, {@link #steadyMillis}
+   * @param offsetsFromMonotonicClockMs how far each other member's wall clock is ahead of this
+   *     host's monotonic clock, {@link #steadyMillis}
    */
-  public synchronized void setPeerClocks(Collection<Long> aheadOfSteadyMs) {
+  public synchronized void setPeerClocks(Collection<Long> offsetsFromMonotonicClockMs) {
     long before = errorMillis();
-    peerClockOffsetsMs = List.copyOf(aheadOfSteadyMs);
+    peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
     updateClockError();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
       // The cluster time (the median of all members' clocks) has jumped forward. Record that like a

@@ -198,18 +198,22 @@ public record ScopeReport(
           notes);
     }
 
-    private static List<String> flattenExamples(Map<String, Set<String>> of) {
-      return of.values().stream().flatMap(Set::stream).toList();
+    private static List<String> flattenExamples(Map<String, Set<String>> examplesByCategory) {
+      return examplesByCategory.values().stream().flatMap(Set::stream).toList();
     }
 
     /**
      * Adds the description of one record to the report's examples. Each category, such as a refusal
      * reason, has its own limit of examples, so that frequent errors do not crowd out rare ones.
      */
-    private Tally addExample(Map<String, Set<String>> of, String kind, Supplier<String> text) {
-      Set<String> same = of.computeIfAbsent(kind, unused -> new LinkedHashSet<>());
+    private Tally addExample(
+        Map<String, Set<String>> examplesByCategory,
+        String category,
+        Supplier<String> recordDescription) {
+      Set<String> same =
+          examplesByCategory.computeIfAbsent(category, unused -> new LinkedHashSet<>());
       if (same.size() < MAX_EXAMPLES) {
-        same.add(kind + text.get());
+        same.add(category + recordDescription.get());
       }
       return this;
     }

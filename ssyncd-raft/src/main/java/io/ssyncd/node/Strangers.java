@@ -79,37 +79,39 @@ public final class Strangers {
     return ways;
   }
 
-  private Optional<Way> findPermissionProblem(Path at, boolean last) throws IOException {
-    int mode = (int) unixAttribute(at, "mode");
+  private Optional<Way> findPermissionProblem(Path path, boolean isLastPathElement)
+      throws IOException {
+    int mode = (int) unixAttribute(path, "mode");
     boolean sticky = (mode & STICKY) != 0;
-    int writers = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE || sticky && !last ? 0 : mode;
+    int writers =
+        (mode & FILE_TYPE_MASK) == SYMLINK_TYPE || sticky && !isLastPathElement ? 0 : mode;
     boolean everybody = (writers & EVERYBODY_WRITES) != 0;
     String text = null;
     if (everybody) {
       String fixCommand =
-          sticky ? "use a directory that only root can write to" : buildFixCommand("o-w", at);
-      text = "every user can write to " + at + "; to fix this: " + fixCommand;
-    } else if (!trustedUids.contains(unixAttribute(at, "uid"))) {
+          sticky ? "use a directory that only root can write to" : buildFixCommand("o-w", path);
+      text = "every user can write to " + path + "; to fix this: " + fixCommand;
+    } else if (!trustedUids.contains(unixAttribute(path, "uid"))) {
       String fixCommand = (mode & FILE_TYPE_MASK) == SYMLINK_TYPE ? "rm " : "chown root ";
       text =
           "user "
-              + unixAttribute(at, "owner")
+              + unixAttribute(path, "owner")
               + " owns "
-              + at
+              + path
               + "; choose another path, or run: "
               + fixCommand
-              + at;
+              + path;
     } else if ((writers & GROUP_WRITES) != 0
-        && hasUntrustedMembers(unixAttribute(at, "gid").toString())) {
+        && hasUntrustedMembers(unixAttribute(path, "gid").toString())) {
       text =
           "group "
-              + unixAttribute(at, "group")
+              + unixAttribute(path, "group")
               + " can write to "
-              + at
+              + path
               + "; to fix this: "
-              + buildFixCommand("g-w", at);
+              + buildFixCommand("g-w", path);
     }
-    return Optional.ofNullable(text).map(message -> new Way(at, everybody, message));
+    return Optional.ofNullable(text).map(message -> new Way(path, everybody, message));
   }
 
   /**
@@ -117,11 +119,11 @@ public final class Strangers {
    * daemon would lose its own write access that way, the command first makes the daemon's user the
    * owner.
    */
-  private String buildFixCommand(String chmodMode, Path at) throws IOException {
-    boolean needs = Files.isDirectory(at) && Files.isWritable(at);
-    needs &= daemonUid != 0 && !unixAttribute(at, "uid").equals(daemonUid);
-    String owner = needs ? "chown " + System.getProperty("user.name") + " " + at + "; " : "";
-    return owner + "chmod " + chmodMode + " " + at;
+  private String buildFixCommand(String chmodMode, Path path) throws IOException {
+    boolean needs = Files.isDirectory(path) && Files.isWritable(path);
+    needs &= daemonUid != 0 && !unixAttribute(path, "uid").equals(daemonUid);
+    String owner = needs ? "chown " + System.getProperty("user.name") + " " + path + "; " : "";
+    return owner + "chmod " + chmodMode + " " + path;
   }
 
   /**

@@ -110,8 +110,8 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeComponents.ListenersAndStatusParts observers =
-        new NodeComponents.ListenersAndStatusParts(listeners, statusParts);
+    NodeComponents.ListenersAndStatusContributors observers =
+        new NodeComponents.ListenersAndStatusContributors(listeners, statusParts);
     lifecycle.start(
         directory ->
             new NodeComponents(
@@ -376,7 +376,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns the VIP, last contact, version and uptime of each member. Never blocks. */
   public List<NodeStatus.MemberDetails> memberDetails() {
-    return requireStarted().members.details();
+    return requireStarted().members.listMemberDetails();
   }
 
   /** Returns the recent leader changes that this member observed, newest first. Never blocks. */

@@ -97,7 +97,7 @@ final class AppliedRequests {
   }
 
   /** Returns an unmodifiable view of the remembered requests, oldest first. */
-  Map<UUID, RequestResult> unmodifiableView() {
+  Map<UUID, RequestResult> resultsByRequestId() {
     return Collections.unmodifiableMap(requests);
   }
 

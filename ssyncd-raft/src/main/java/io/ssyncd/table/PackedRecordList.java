@@ -37,9 +37,9 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
    * @throws IllegalStateException if the bytes are corrupt
    */
   static SessionRecord decode(
-      Scope scope, byte[] from, int at, int length, @Nullable Interner interner) {
+      Scope scope, byte[] from, int offset, int length, @Nullable Interner interner) {
     try {
-      return RecordCodec.read(scope, from, at, length, interner);
+      return RecordCodec.read(scope, from, offset, length, interner);
     } catch (MalformedEntryException e) {
       throw new IllegalStateException(
           "cannot decode a record of "
@@ -106,8 +106,9 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     return decode(records.cursor(index), null);
   }
 
-  private SessionRecord decode(PackedView.Cursor at, @Nullable Interner interner) {
-    return decode(scope, at.bytes(), at.offset(), at.length(), interner);
+  private SessionRecord decode(PackedView.Cursor recordCursor, @Nullable Interner interner) {
+    return decode(
+        scope, recordCursor.bytes(), recordCursor.offset(), recordCursor.length(), interner);
   }
 
   /** Returns an iterator whose records share equal backend addresses, to save memory. */

@@ -63,7 +63,7 @@ public final class SavedTableReader {
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readRecordCountsOfOptionalKinds(Map<Kind, Long> others) throws IOException {
+  private void readRecordCountsOfOptionalKinds(Map<Kind, Long> countsByKind) throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");
@@ -71,7 +71,7 @@ public final class SavedTableReader {
         throw from.corruptionError(
             "the file contains record kind " + code + ", which only a newer release can read");
       }
-      others.put(Kind.ofCode(code), from.readLong("number of records"));
+      countsByKind.put(Kind.ofCode(code), from.readLong("number of records"));
     }
   }
 

@@ -242,7 +242,7 @@ public final class SessionTable implements TableView, StateMachine {
     return withReadLock(
         s ->
             Optional.ofNullable(s.restoring)
-                .map(r -> new RestoreUnderWay(r.request(), r.savedAtMs(), r.recordCount())));
+                .map(r -> new RestoreUnderWay(r.requestId(), r.savedAtMs(), r.recordCount())));
   }
 
   /**

@@ -76,7 +76,7 @@ final class SnapshotReader {
     }
     readFeeds("started feeds", state.startedFeeds);
     readFeeds("stopped feeds", state.stoppedFeeds);
-    readRequests();
+    readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
       readStagedRestore();
@@ -150,7 +150,7 @@ final class SnapshotReader {
     }
   }
 
-  private void readRequests() throws IOException {
+  private void readRequestDeduplicationTable() throws IOException {
     int count = readBoundedCount("number of requests", AppliedRequests.MAX_REQUESTS);
     for (int i = 0; i < count; i++) {
       UUID request = from.readUuid("request");

@@ -61,7 +61,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     for (List<PackedRecordList> scopes : records) {
       out.writeInt(scopes.size());
       for (PackedRecordList scope : scopes) {
-        write(scope, out);
+        writeRecordsOfScope(scope, out);
       }
     }
     if (hasOptionalFormats) {
@@ -93,7 +93,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
     writeFeeds(state.startedFeeds);
     writeFeeds(state.stoppedFeeds);
-    writeRequests(state.requests.unmodifiableView());
+    writeRequestDeduplicationTable(state.requests.resultsByRequestId());
     writeDigestCheckpoints(state.digestCheckpoints);
     writeStagedRestore(state.restoring);
     records.add(state.scopes.records());
@@ -117,7 +117,8 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeRequests(Map<UUID, AppliedRequests.RequestResult> requests) throws IOException {
+  private void writeRequestDeduplicationTable(Map<UUID, AppliedRequests.RequestResult> requests)
+      throws IOException {
     to.writeInt(requests.size());
     for (Map.Entry<UUID, AppliedRequests.RequestResult> each : requests.entrySet()) {
       writeUuid(each.getKey());
@@ -138,14 +139,15 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private void writeStagedRestore(@Nullable StagedRestore restoring) throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {
-      writeUuid(restoring.request());
+      writeUuid(restoring.requestId());
       to.writeLong(restoring.savedAtMs());
       to.writeInt(restoring.parts);
       records.add(restoring.scopes.records());
     }
   }
 
-  private static void write(PackedRecordList scope, DataOutputStream to) throws IOException {
+  private static void writeRecordsOfScope(PackedRecordList scope, DataOutputStream to)
+      throws IOException {
     to.writeByte(scope.scope().kind().code());
     writeName(scope.scope().name(), to);
     to.writeInt(scope.size());
@@ -165,14 +167,14 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * mismatch must not be stored, because no member could load it and the log entries that it
    * replaces would be deleted.
    */
-  private static void verifyWrittenRecordsMatchDigest(PackedRecordList scope, long sum)
+  private static void verifyWrittenRecordsMatchDigest(PackedRecordList scope, long writtenHashSum)
       throws IOException {
-    if (sum != scope.sumOfRecordHashes()) {
+    if (writtenHashSum != scope.sumOfRecordHashes()) {
       throw new IOException(
           "the records of "
               + scope.scope()
               + " have the digest "
-              + TableDigest.toHex(sum)
+              + TableDigest.toHex(writtenHashSum)
               + " instead of the expected "
               + TableDigest.toHex(scope.sumOfRecordHashes())
               + "; the cause is memory corruption on this member or a bug in ssyncd");

@@ -22,7 +22,7 @@ final class StagedRestore {
     this.savedAtMs = savedAtMs;
   }
 
-  UUID request() {
+  UUID requestId() {
     return request;
   }
 

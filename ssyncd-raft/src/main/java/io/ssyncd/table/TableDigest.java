@@ -77,13 +77,13 @@ public final class TableDigest {
     return HexFormat.of().toHexDigits(digest);
   }
 
-  private static long mixWordIntoHash(long h, long word) {
-    long next = Long.rotateLeft(h ^ (word * A), 29) * B;
+  private static long mixWordIntoHash(long hashState, long word) {
+    long next = Long.rotateLeft(hashState ^ (word * A), 29) * B;
     return next ^ (next >>> 32);
   }
 
-  private static long finalizeHash(long h) {
-    long x = (h ^ (h >>> 30)) * C;
+  private static long finalizeHash(long hashState) {
+    long x = (hashState ^ (hashState >>> 30)) * C;
     x = (x ^ (x >>> 27)) * D;
     return x ^ (x >>> 31);
   }

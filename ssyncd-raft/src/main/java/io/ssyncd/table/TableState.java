@@ -73,9 +73,11 @@ final class TableState {
     if (entry instanceof Entry.Batch batch) {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
-      return applyOnce(index, open.request(), () -> startEpoch(index, open.ingester()));
+      return applyUnlessDuplicateRequest(
+          index, open.request(), () -> startEpoch(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
-      return applyOnce(index, command.request(), () -> execute(command.operation()));
+      return applyUnlessDuplicateRequest(
+          index, command.request(), () -> execute(command.operation()));
     } else if (entry instanceof Entry.Restore restore) {
       return apply(index, restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -120,7 +122,7 @@ final class TableState {
   private Outcome apply(long index, Entry.Restore restore) {
     UUID request = restore.request();
     StagedRestore staged = restoring;
-    boolean known = staged != null && staged.request().equals(request);
+    boolean known = staged != null && staged.requestId().equals(request);
     if (requests.find(request) != null) {
       return Outcome.DUPLICATE;
     }
@@ -155,7 +157,7 @@ final class TableState {
     return Outcome.APPLIED;
   }
 
-  private Outcome applyOnce(long index, UUID request, Runnable effect) {
+  private Outcome applyUnlessDuplicateRequest(long index, UUID request, Runnable effect) {
     if (requests.find(request) != null) {
       return Outcome.DUPLICATE;
     }

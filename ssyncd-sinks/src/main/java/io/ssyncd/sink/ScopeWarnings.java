@@ -73,8 +73,8 @@ public final class ScopeWarnings {
         .removeIf(old -> isWarningAboutWrittenTable(order, old) && !found.containsKey(old));
   }
 
-  private boolean isWarningAboutWrittenTable(WriteOrder order, WarningKey subject) {
-    return subject.table().isEmpty() || order.wants(new Scope(kind, subject.table()));
+  private boolean isWarningAboutWrittenTable(WriteOrder order, WarningKey warningKey) {
+    return warningKey.table().isEmpty() || order.wants(new Scope(kind, warningKey.table()));
   }
 
   /**

@@ -24,9 +24,9 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Starts watching each running daemon that is not watched yet. The daemons must already accept
    * control connections.
    */
-  public AcknowledgedSessions watch(DaemonCluster cluster) {
+  public AcknowledgedSessions startCollectingCommittedKeys(DaemonCluster cluster) {
     try {
-      for (DaemonMember member : cluster.running()) {
+      for (DaemonMember member : cluster.runningMembers()) {
         if (!streamsByPid.containsKey(member.daemon().pid())) {
           streamsByPid.put(
               member.daemon().pid(),
@@ -50,7 +50,7 @@ public final class AcknowledgedSessions implements AutoCloseable {
   }
 
   /** Returns the number of acknowledged keys that start with the prefix. */
-  public long count(String prefix) {
+  public long countKeysWithPrefix(String prefix) {
     return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();
   }
 
@@ -58,9 +58,9 @@ public final class AcknowledgedSessions implements AutoCloseable {
    * Returns the {@link System#nanoTime} at which the first key with the prefix was seen, or empty
    * if there is none.
    */
-  public OptionalLong firstSeenNanos(String prefix) {
+  public OptionalLong firstSeenNanos(String keyPrefix) {
     return firstSeen.entrySet().stream()
-        .filter(seen -> seen.getKey().startsWith(prefix))
+        .filter(seen -> seen.getKey().startsWith(keyPrefix))
         .mapToLong(Map.Entry::getValue)
         .min();
   }

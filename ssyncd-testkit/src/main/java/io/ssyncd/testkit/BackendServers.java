@@ -31,7 +31,7 @@ public final class BackendServers implements Closeable {
   /** Starts the HTTP server for one backend. */
   public void start(Farm.Backend backend) throws IOException {
     byte[] body = FarmChange.backendName(backend).getBytes(StandardCharsets.US_ASCII);
-    InetAddress address = InetAddress.getByName(backend.content());
+    InetAddress address = InetAddress.getByName(backend.address());
     HttpServer server = HttpServer.create(new InetSocketAddress(address, backend.port()), BACKLOG);
     server.setExecutor(threads);
     server.createContext(

@@ -23,12 +23,12 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Creates a network with the given number of balancers, at 10.213.0.1 and upwards. */
-  public static BalancerNetwork of(int balancers) throws IOException, InterruptedException {
+  public static BalancerNetwork of(int balancerCount) throws IOException, InterruptedException {
     BalancerNetwork network = new BalancerNetwork(NetworkNamespace.create());
     try {
       network.bridge.run("ip", "link", "add", "br0", "type", "bridge");
       network.bridge.run("ip", "link", "set", "br0", "up");
-      for (int i = 1; i <= balancers; i++) {
+      for (int i = 1; i <= balancerCount; i++) {
         network.addBalancer(i);
       }
       return network;
@@ -63,7 +63,7 @@ public final class BalancerNetwork implements AutoCloseable {
    * Connects this process's network namespace to the bridge and gives it the addresses. The process
    * should run in a private namespace ({@code unshare -n}).
    */
-  public void attachCurrentProcess(Iterable<String> addresses)
+  public void connectThisJvmToBridge(Iterable<String> addresses)
       throws IOException, InterruptedException {
     String pid = Long.toString(ProcessHandle.current().pid());
     bridge.run("ip", "link", "add", "port0", "type", "veth", "peer", "name", "eth0", "netns", pid);
@@ -92,7 +92,7 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Returns the network namespace in which the member runs. */
-  public NetworkNamespace of(DaemonMember member) {
+  public NetworkNamespace namespaceOf(DaemonMember member) {
     return namespaces.get(
         hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
   }
@@ -106,12 +106,12 @@ public final class BalancerNetwork implements AutoCloseable {
 
   /** Disconnects the member from the network by setting its bridge port down. */
   public void isolate(DaemonMember member) throws IOException, InterruptedException {
-    setLinkUp(of(member), false);
+    setLinkUp(namespaceOf(member), false);
   }
 
   /** Reconnects an isolated member by setting its bridge port up. */
   public void reconnect(DaemonMember member) throws IOException, InterruptedException {
-    setLinkUp(of(member), true);
+    setLinkUp(namespaceOf(member), true);
   }
 
   /** Drops all packets from the sender to the receiver. The opposite direction is unaffected. */
@@ -126,10 +126,11 @@ public final class BalancerNetwork implements AutoCloseable {
     changeDropRule("-D", sender, receiver);
   }
 
-  private void changeDropRule(String change, DaemonMember sender, DaemonMember receiver)
+  private void changeDropRule(String iptablesOperation, DaemonMember sender, DaemonMember receiver)
       throws IOException, InterruptedException {
     String from = sender.host().address();
-    of(receiver).run("iptables-legacy", "-w", change, "INPUT", "-s", from, "-j", "DROP");
+    namespaceOf(receiver)
+        .run("iptables-legacy", "-w", iptablesOperation, "INPUT", "-s", from, "-j", "DROP");
   }
 
   /**
@@ -139,7 +140,7 @@ public final class BalancerNetwork implements AutoCloseable {
    */
   public void flapLink(DaemonMember member, int times, Duration phaseDuration)
       throws IOException, InterruptedException {
-    String port = "port" + (namespaces.indexOf(of(member)) + 1);
+    String port = "port" + (namespaces.indexOf(namespaceOf(member)) + 1);
     String seconds = "%d.%03d".formatted(phaseDuration.toSeconds(), phaseDuration.toMillisPart());
     bridge.run(
         "bash",

@@ -120,17 +120,17 @@ public final class Browser implements AutoCloseable {
   }
 
   /** Navigates to the page and waits until the JavaScript condition is true. */
-  public void open(URI page, String condition) {
+  public void open(URI page, String readyConditionScript) {
     JsonNode unused = callDevToolsMethod("Page.navigate", jsonObject("url", page.toString()));
-    await(condition);
+    await(readyConditionScript);
   }
 
   /** Waits until the JavaScript condition is true on the current page. */
-  public void await(String condition) {
-    Awaitility.await(condition)
+  public void await(String conditionScript) {
+    Awaitility.await(conditionScript)
         .pollInSameThread()
         .atMost(TIMEOUT)
-        .until(() -> evaluate(condition).asBoolean());
+        .until(() -> evaluate(conditionScript).asBoolean());
   }
 
   /** Evaluates a JavaScript expression on the current page and returns its value. */

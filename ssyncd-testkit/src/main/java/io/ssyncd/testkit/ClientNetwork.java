@@ -33,7 +33,7 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /** Creates a network with one balancer and the given number of clients. */
-  public static ClientNetwork of(int count) throws IOException, InterruptedException {
+  public static ClientNetwork of(int clientCount) throws IOException, InterruptedException {
     NetworkNamespace balancer = NetworkNamespace.create();
     NetworkNamespace clients = NetworkNamespace.create();
     balancer.run(
@@ -50,12 +50,12 @@ public final class ClientNetwork implements AutoCloseable {
         clients.name());
     List<String> clientCommands = new ArrayList<>(List.of("link set eth0 up"));
     List<String> balancerCommands = new ArrayList<>(List.of("link set eth0 up"));
-    for (int i = 1; i <= count; i++) {
+    for (int i = 1; i <= clientCount; i++) {
       clientCommands.add("addr add " + CLIENTS + i + "/32 dev eth0");
       balancerCommands.add("addr add " + SERVICES + i + "/32 dev eth0");
     }
     balancerCommands.add("route add " + CLIENTS + "0/24 dev eth0");
-    for (int i = 1; i <= count; i++) {
+    for (int i = 1; i <= clientCount; i++) {
       // Give each client its own destination address, routed with that client's source address. One
       // sender process can then act as any client by choosing the destination.
       clientCommands.add("route add " + SERVICES + i + "/32 dev eth0 src " + CLIENTS + i);
@@ -78,12 +78,12 @@ public final class ClientNetwork implements AutoCloseable {
     return new ClientNetwork(balancer, clients, sender);
   }
 
-  private static void runIpBatch(NetworkNamespace where, List<String> commands)
+  private static void runIpBatch(NetworkNamespace namespace, List<String> commands)
       throws IOException, InterruptedException {
     Path batch = Files.createTempFile("ssyncd-ip", ".batch");
     try {
       Files.write(batch, commands);
-      String unused = where.run("ip", "-batch", batch.toString());
+      String unused = namespace.run("ip", "-batch", batch.toString());
     } finally {
       Files.delete(batch);
     }
@@ -100,11 +100,11 @@ public final class ClientNetwork implements AutoCloseable {
   }
 
   /** Sends a UDP packet from the given client to the balancer's discard port. */
-  public void sendPacket(int number) {
+  public void sendPacket(int clientNumber) {
     try {
       sender
           .getOutputStream()
-          .write((SERVICES + number + "\n").getBytes(StandardCharsets.US_ASCII));
+          .write((SERVICES + clientNumber + "\n").getBytes(StandardCharsets.US_ASCII));
       sender.getOutputStream().flush();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

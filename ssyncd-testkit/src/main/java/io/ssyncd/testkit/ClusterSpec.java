@@ -101,7 +101,7 @@ public final class ClusterSpec {
   }
 
   /** Uses the production default election timeout of 500 ms. */
-  public ClusterSpec defaultElectionTimeout() {
+  public ClusterSpec useProductionElectionTimeout() {
     return electionTimeout(Duration.ofMillis(500));
   }
 
@@ -122,7 +122,7 @@ public final class ClusterSpec {
    * Gives each member a wall clock that {@link DaemonCluster#shiftClock} can shift. Check {@link
    * DaemonCluster#movableClocksUnavailableReason} first.
    */
-  public ClusterSpec enableMovableClocks() {
+  public ClusterSpec enableShiftableWallClocks() {
     movableClocks = true;
     return this;
   }

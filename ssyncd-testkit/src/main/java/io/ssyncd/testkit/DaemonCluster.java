@@ -126,7 +126,7 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /** Returns the members whose daemons are running and not suspended. */
-  public List<DaemonMember> running() {
+  public List<DaemonMember> runningMembers() {
     return members.stream().filter(DaemonMember::isAliveAndNotSuspended).toList();
   }
 
@@ -160,7 +160,7 @@ public final class DaemonCluster implements AutoCloseable {
 
   /**
    * Shifts the wall clock of a member's running daemon and Pounds forward or backward. The cluster
-   * must have been built with {@link ClusterSpec#enableMovableClocks}.
+   * must have been built with {@link ClusterSpec#enableShiftableWallClocks}.
    */
   public void shiftClock(DaemonMember member, Duration by) {
     member.clock().shift(by);
@@ -173,8 +173,8 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>A Pound can stop sending events when its daemon is killed, and resumes only after a restart.
    * If that has happened on every member, the test could not replicate any new session.
    */
-  public void restartPoundIfNoneSendsEvents(DaemonMember victim) {
-    victim
+  public void restartPoundIfAllPoundsStoppedEvents(DaemonMember killedMember) {
+    killedMember
         .pounds()
         .forEach(
             (farm, pound) -> {
@@ -185,7 +185,10 @@ public final class DaemonCluster implements AutoCloseable {
                       .toList();
               if (pound.isAlive()
                   && alive.stream().allMatch(MemberPound::hasStoppedSendingEvents)) {
-                log.info("all Pounds of {} are deaf: that of {} is restarted", farm, victim.name());
+                log.info(
+                    "all Pounds of {} are deaf: that of {} is restarted",
+                    farm,
+                    killedMember.name());
                 pound.kill();
                 pound.start();
               }
@@ -208,17 +211,17 @@ public final class DaemonCluster implements AutoCloseable {
   /** Waits for a leader and returns the other running members. */
   public List<DaemonMember> followers() {
     DaemonMember leader = awaitLeader();
-    return running().stream().filter(member -> member != leader).toList();
+    return runningMembers().stream().filter(member -> member != leader).toList();
   }
 
   private Optional<DaemonMember> agreedLeader() {
     List<JsonNode> statuses = statuses();
     Set<String> leaders =
         statuses.stream().map(s -> s.path("leader").asText("")).collect(Collectors.toSet());
-    if (statuses.size() != running().size() || leaders.size() != 1) {
+    if (statuses.size() != runningMembers().size() || leaders.size() != 1) {
       return Optional.empty();
     }
-    return running().stream()
+    return runningMembers().stream()
         .filter(member -> leaders.contains(member.name()))
         .filter(
             member ->
@@ -239,14 +242,14 @@ public final class DaemonCluster implements AutoCloseable {
    * farm.
    */
   public JsonNode awaitSessions(String farm, int count) {
-    return awaitCount("http", farm, count);
+    return awaitRecordCount("http", farm, count);
   }
 
   /**
    * Waits until all running members have identical state with the given number of records in one
    * farm, table or map.
    */
-  public JsonNode awaitCount(String kind, String scope, int count) {
+  public JsonNode awaitRecordCount(String kind, String scope, int count) {
     return await(
         count + " records of " + kind + " " + scope + " in all equal tables",
         () ->
@@ -255,7 +258,7 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   private Optional<JsonNode> statusIfConverged(List<JsonNode> statuses) {
-    boolean all = statuses.size() == running().size() && !statuses.isEmpty();
+    boolean all = statuses.size() == runningMembers().size() && !statuses.isEmpty();
     long different =
         statuses.stream()
             .map(s -> s.path("appliedIndex") + " " + s.path("digest") + " " + s.path("sessions"))
@@ -266,21 +269,22 @@ public final class DaemonCluster implements AutoCloseable {
 
   /** Returns the status of each running member that responds. */
   public List<JsonNode> statuses() {
-    return running().stream().flatMap(member -> member.status().stream()).toList();
+    return runningMembers().stream().flatMap(member -> member.status().stream()).toList();
   }
 
   /** Polls until the condition is true, or fails with diagnostics after the timeout. */
-  public void awaitThat(String what, BooleanSupplier condition) {
-    await(what, () -> condition.getAsBoolean() ? Optional.of(what) : Optional.empty());
+  public void awaitThat(String description, BooleanSupplier condition) {
+    await(
+        description, () -> condition.getAsBoolean() ? Optional.of(description) : Optional.empty());
   }
 
   /**
    * Polls until the supplier returns a value. Each pause is about as long as the preceding poll or
    * longer, so that expensive polls leave CPU time for the daemons under test.
    *
-   * @param what describes the awaited condition in the {@link AssertionError}
+   * @param description describes the awaited condition in the {@link AssertionError}
    */
-  public <T> T await(String what, Supplier<Optional<T>> probe) {
+  public <T> T await(String description, Supplier<Optional<T>> probe) {
     AtomicLong tookNanos = new AtomicLong();
     Callable<Optional<T>> timed =
         () -> {
@@ -301,7 +305,7 @@ public final class DaemonCluster implements AutoCloseable {
           .until(timed, Optional::isPresent)
           .orElseThrow();
     } catch (ConditionTimeoutException e) {
-      throw new AssertionError("not within " + TIMEOUT + ": " + what + describe(), e);
+      throw new AssertionError("not within " + TIMEOUT + ": " + description + describe(), e);
     }
   }
 

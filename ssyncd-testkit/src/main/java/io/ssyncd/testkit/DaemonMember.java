@@ -151,7 +151,7 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Kills the daemon and its Pounds with SIGKILL, to simulate a power failure. */
-  public void losePower() {
+  public void simulatePowerLoss() {
     daemon().kill();
     pounds.values().stream().filter(MemberPound::isAlive).forEach(MemberPound::kill);
   }

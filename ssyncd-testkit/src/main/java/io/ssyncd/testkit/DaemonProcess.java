@@ -48,13 +48,13 @@ public final class DaemonProcess implements AutoCloseable {
 
   /** Starts a daemon from the given distribution, such as an older release. */
   public static DaemonProcess start(
-      Distribution from,
+      Distribution distribution,
       List<String> commandPrefix,
       Path config,
       Map<String, String> environment,
       Path log) {
     List<String> command = new ArrayList<>(commandPrefix);
-    command.add(from.ssyncd().toString());
+    command.add(distribution.ssyncd().toString());
     command.add("--config");
     command.add(config.toString());
     ProcessBuilder builder = new ProcessBuilder(command);

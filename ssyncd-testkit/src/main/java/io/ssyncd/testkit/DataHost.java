@@ -147,12 +147,13 @@ public final class DataHost implements AutoCloseable {
     return start(dir.toAbsolutePath(), bytes, ZFS);
   }
 
-  private static DataHost start(Path dir, long bytes, String mounting) {
+  private static DataHost start(Path dir, long bytes, String mountScript) {
     try {
       Path mount = Files.createDirectories(dir.resolve("mnt"));
       Path log = dir.resolve("host.log");
       ProcessBuilder builder =
-          new ProcessBuilder("unshare", "-m", "sh", "-c", HOLDER.formatted(mounting), "data-host");
+          new ProcessBuilder(
+              "unshare", "-m", "sh", "-c", HOLDER.formatted(mountScript), "data-host");
       builder
           .command()
           .addAll(List.of(dir.resolve("disk").toString(), mount.toString(), Long.toString(bytes)));
@@ -183,8 +184,8 @@ public final class DataHost implements AutoCloseable {
   /**
    * Converts an absolute path in the host's mount namespace to a path that this process can open.
    */
-  public Path pathFromOutside(Path inside) {
-    return Path.of("/proc/" + holder.pid() + "/root", inside.toString());
+  public Path toPathOutsideMountNamespace(Path pathInNamespace) {
+    return Path.of("/proc/" + holder.pid() + "/root", pathInNamespace.toString());
   }
 
   /** Runs a program in the host's mount namespace. */

@@ -64,10 +64,11 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
    *
    * @param address the address on which Pound listens
    * @param firstPort the first farm's port; later farms use consecutive ports
-   * @param backends the prefix of the backend addresses, such as {@code 10.213.0.}
+   * @param backendAddressPrefix the prefix of the backend addresses, such as {@code 10.213.0.}
    */
-  public static List<FarmChange> allTestCases(String address, int firstPort, String backends) {
-    return new TestCaseBuilder(address, firstPort, backends).all;
+  public static List<FarmChange> allTestCases(
+      String address, int firstPort, String backendAddressPrefix) {
+    return new TestCaseBuilder(address, firstPort, backendAddressPrefix).all;
   }
 
   /**
@@ -89,7 +90,7 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
   public static Set<Backend> backends(Farm farm) {
     return Stream.concat(
             farm.listeners().stream().flatMap(listener -> listener.services().stream()),
-            farm.globals().stream())
+            farm.globalServices().stream())
         .flatMap(service -> service.backends().stream())
         .collect(Collectors.toSet());
   }
@@ -99,7 +100,7 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
    * body.
    */
   public static String backendName(Backend backend) {
-    return backend.content() + ":" + backend.port();
+    return backend.address() + ":" + backend.port();
   }
 
   private static final class TestCaseBuilder {
@@ -184,34 +185,40 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
     /**
      * Returns one service for each session type under test.
      *
-     * @param addressStep 1 gives each backend its own address; 0 makes backends differ only by port
+     * @param backendAddressIncrement 1 gives each backend its own address; 0 makes backends differ
+     *     only by port
      */
-    private List<Service> createServicePerSessionType(int addressStep) {
+    private List<Service> createServicePerSessionType(int backendAddressIncrement) {
       return List.of(
-          createService("cookie", SimulatorSessionType.COOKIE, 0, addressStep),
-          createService("url", SimulatorSessionType.URL, 10, addressStep),
-          createService("address", SimulatorSessionType.IP, 20, addressStep),
-          createService("header", SimulatorSessionType.HEADER, 30, addressStep),
-          createService("basic", SimulatorSessionType.BASIC, 40, addressStep));
+          createService("cookie", SimulatorSessionType.COOKIE, 0, backendAddressIncrement),
+          createService("url", SimulatorSessionType.URL, 10, backendAddressIncrement),
+          createService("address", SimulatorSessionType.IP, 20, backendAddressIncrement),
+          createService("header", SimulatorSessionType.HEADER, 30, backendAddressIncrement),
+          createService("basic", SimulatorSessionType.BASIC, 40, backendAddressIncrement));
     }
 
     private Service createService(
-        String name, SimulatorSessionType type, int ports, int addressStep) {
-      return createService(name, type, ports, FIRST_BACKEND_HOST, addressStep);
+        String name, SimulatorSessionType type, int portOffset, int backendAddressIncrement) {
+      return createService(name, type, portOffset, FIRST_BACKEND_HOST, backendAddressIncrement);
     }
 
     private Service createService(
-        String name, SimulatorSessionType type, int ports, int host, int addressStep) {
+        String name,
+        SimulatorSessionType type,
+        int portOffset,
+        int firstAddressOctet,
+        int backendAddressIncrement) {
       List<Backend> backends = new ArrayList<>();
       for (int b = 0; b < BACKENDS; b++) {
-        backends.add(createBackend(host + b * addressStep, ports + b));
+        backends.add(
+            createBackend(firstAddressOctet + b * backendAddressIncrement, portOffset + b));
       }
       String id = type.needsId() ? "client" : "";
       return new Service(name, type, id, TTL_SECONDS, backends, null, "/" + name + "/");
     }
 
-    private Backend createBackend(int host, int port) {
-      return Backend.of(network + host, FIRST_BACKEND_PORT + port);
+    private Backend createBackend(int lastAddressOctet, int portOffset) {
+      return Backend.of(network + lastAddressOctet, FIRST_BACKEND_PORT + portOffset);
     }
 
     private List<Service> prependService(List<Service> services) {
@@ -235,8 +242,8 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
       return backends.subList(1, backends.size());
     }
 
-    private static <T> List<T> reversedCopy(List<T> some) {
-      List<T> all = new ArrayList<>(some);
+    private static <T> List<T> reversedCopy(List<T> items) {
+      List<T> all = new ArrayList<>(items);
       Collections.reverse(all);
       return all;
     }
@@ -252,9 +259,15 @@ public record FarmChange(String name, Farm before, Farm after, RestartedPounds r
       return all.stream().map(one -> copyService(one, "", one.backends())).toList();
     }
 
-    private static Service copyService(Service one, String name, List<Backend> backends) {
+    private static Service copyService(Service original, String name, List<Backend> backends) {
       return new Service(
-          name, one.type(), one.id(), one.ttlSeconds(), backends, one.emergency(), one.path());
+          name,
+          original.type(),
+          original.id(),
+          original.ttlSeconds(),
+          backends,
+          original.emergency(),
+          original.path());
     }
   }
 }

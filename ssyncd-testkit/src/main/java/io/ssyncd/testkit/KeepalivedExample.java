@@ -128,7 +128,7 @@ public final class KeepalivedExample {
    * Adapts the example keepalived.conf to the ssyncd setting {@code promotion.gate = priority}, by
    * changing the track file's initial value and weight.
    */
-  public static String adaptToPriorityPromotionGate(String example) {
+  public static String adaptTrackFileToLowerVrrpPriority(String example) {
     return replaceRequired(
         replaceRequired(example, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",

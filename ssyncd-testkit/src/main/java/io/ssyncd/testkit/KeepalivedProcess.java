@@ -176,10 +176,10 @@ public final class KeepalivedProcess implements AutoCloseable {
     return process;
   }
 
-  private void awaitExit(Process which) {
+  private void awaitExit(Process keepalivedProcess) {
     try {
-      if (!which.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-        which.destroyForcibly();
+      if (!keepalivedProcess.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+        keepalivedProcess.destroyForcibly();
         throw new AssertionError("keepalived did not end: " + readLog());
       }
     } catch (InterruptedException e) {

@@ -109,10 +109,11 @@ public final class L4Farm implements AutoCloseable {
   }
 
   private static void addOrDeleteIpAddress(
-      NetworkNamespace host, String change, String address, String device)
+      NetworkNamespace host, String addOrDelete, String address, String device)
       throws IOException, InterruptedException {
-    List<String> command = new ArrayList<>(List.of("ip", "addr", change, address, "dev", device));
-    if (address.contains(":") && change.equals("add")) {
+    List<String> command =
+        new ArrayList<>(List.of("ip", "addr", addOrDelete, address, "dev", device));
+    if (address.contains(":") && addOrDelete.equals("add")) {
       // Skip duplicate address detection, so that the IPv6 address is usable immediately.
       command.add("nodad");
     }
@@ -139,12 +140,12 @@ public final class L4Farm implements AutoCloseable {
   }
 
   /** Returns the given numbers of IPv4 and IPv6 client addresses, IPv4 first. */
-  public static List<String> clientAddresses(int v4, int v6) {
+  public static List<String> clientAddresses(int ipv4Count, int ipv6Count) {
     List<String> clients = new ArrayList<>();
-    for (int i = 0; i < v4; i++) {
+    for (int i = 0; i < ipv4Count; i++) {
       clients.add("10.9." + (1 + i / 250) + "." + (1 + i % 250));
     }
-    for (int i = 1; i <= v6; i++) {
+    for (int i = 1; i <= ipv6Count; i++) {
       clients.add("2001:db8:9:0:0:0:0:" + Integer.toHexString(i));
     }
     return clients;
@@ -155,7 +156,8 @@ public final class L4Farm implements AutoCloseable {
    *
    * @return for each client, the last component of the address of the backend that responded
    */
-  public Map<String, String> queryBackends(List<String> clientAddresses) throws IOException {
+  public Map<String, String> queryBackendOfEachClient(List<String> clientAddresses)
+      throws IOException {
     Process clientProcess = processes.get(1);
     BufferedWriter requests = clientProcess.outputWriter(StandardCharsets.US_ASCII);
     BufferedReader responses = clientProcess.inputReader(StandardCharsets.US_ASCII);
@@ -173,7 +175,8 @@ public final class L4Farm implements AutoCloseable {
   }
 
   /** Returns the number of clients whose backend differs between the two maps. */
-  public static long countMovedClients(Map<String, String> before, Map<String, String> after) {
+  public static long countClientsWithChangedBackend(
+      Map<String, String> before, Map<String, String> after) {
     return before.entrySet().stream()
         .filter(client -> !client.getValue().equals(after.get(client.getKey())))
         .count();

@@ -29,12 +29,12 @@ final class L4Hosts {
 
   private L4Hosts() {}
 
-  static Process start(NetworkNamespace where, String role) throws IOException {
+  static Process start(NetworkNamespace namespace, String role) throws IOException {
     return new ProcessBuilder(
             "ip",
             "netns",
             "exec",
-            where.name(),
+            namespace.name(),
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
             "-Xmx64m",
             "-XX:TieredStopAtLevel=1",

@@ -97,18 +97,18 @@ public final class LegacyBackupSimulator implements AutoCloseable {
 
   private void applySessionFrame(ByteBuffer in) {
     int action = in.get();
-    String farm = readLengthPrefixed(in, 0);
+    String farm = readLengthPrefixedString(in, 0);
     int listener = in.getInt();
     int service = in.getInt();
     int backend = in.getInt();
-    String key = farm + " " + listener + " " + service + " " + readLengthPrefixed(in, 0);
+    String key = farm + " " + listener + " " + service + " " + readLengthPrefixedString(in, 0);
     switch (action) {
       case 0 -> {
         clears++;
         sessions.keySet().removeIf(each -> each.startsWith(farm + " "));
       }
       case 2, 4 ->
-          sessions.put(key, backend + " " + readLengthPrefixed(in, 0) + " " + in.getLong());
+          sessions.put(key, backend + " " + readLengthPrefixedString(in, 0) + " " + in.getLong());
       case 3 -> sessions.remove(key);
       default -> throw new AssertionError("action " + action);
     }
@@ -120,7 +120,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
   private void applyRecentFrame(ByteBuffer in) {
     int action = in.get();
     if (action == 3) {
-      String table = readLengthPrefixed(in, -1);
+      String table = readLengthPrefixedString(in, -1);
       entries.keySet().removeIf(each -> each.startsWith(table + " "));
       return;
     }
@@ -136,7 +136,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
         stamps.append(' ').append(in.getLong());
       }
     }
-    String key = readLengthPrefixed(in, -1) + " " + ip;
+    String key = readLengthPrefixedString(in, -1) + " " + ip;
     if (action == 1) {
       entries.put(key, stamps.toString());
     } else {
@@ -144,7 +144,7 @@ public final class LegacyBackupSimulator implements AutoCloseable {
     }
   }
 
-  private static String readLengthPrefixed(ByteBuffer in, int lengthAdjustment) {
+  private static String readLengthPrefixedString(ByteBuffer in, int lengthAdjustment) {
     byte[] bytes = new byte[(in.get() & 0xff) + lengthAdjustment];
     in.get(bytes);
     return new String(bytes, StandardCharsets.ISO_8859_1);

@@ -71,8 +71,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /** Sends the given number of leading bytes of every dump one byte at a time. */
-  public synchronized LegacyMasterSimulator sendStartOfDumpByteByByte(int bytes) {
-    singleBytes = bytes;
+  public synchronized LegacyMasterSimulator sendStartOfDumpByteByByte(int leadingByteCount) {
+    singleBytes = leadingByteCount;
     return this;
   }
 
@@ -258,9 +258,9 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       long seconds) {
     FrameBuilder frame = new FrameBuilder(6).appendByte(action).appendLengthPrefixed(farm);
     frame
-        .appendTruncatedId(listener)
-        .appendTruncatedId(service)
-        .appendTruncatedId(backend)
+        .appendIdTruncatedToLowByte(listener)
+        .appendIdTruncatedToLowByte(service)
+        .appendIdTruncatedToLowByte(backend)
         .appendLengthPrefixed(key);
     if (ip != null) {
       frame.appendLengthPrefixed(ip).appendLittleEndianLong(seconds);
@@ -322,7 +322,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     }
 
     /** Appends a 32-bit id with only its low byte set, which reproduces a bug of the C++ ssyncd. */
-    FrameBuilder appendTruncatedId(int id) {
+    FrameBuilder appendIdTruncatedToLowByte(int id) {
       return appendByte(id).appendByte(0).appendByte(0).appendByte(0);
     }
 

@@ -41,7 +41,7 @@ public final class NetworkNamespace implements AutoCloseable {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace created = new NetworkNamespace(name, holder);
-      created.awaitNamespaceHolderProcess();
+      created.awaitProcessThatKeepsNamespaceOpen();
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -120,12 +120,12 @@ public final class NetworkNamespace implements AutoCloseable {
     addOrDeleteRecentRule("-D", table, v6);
   }
 
-  private void addOrDeleteRecentRule(String what, String table, boolean v6)
+  private void addOrDeleteRecentRule(String iptablesOperation, String table, boolean v6)
       throws IOException, InterruptedException {
     run(
         v6 ? "ip6tables-legacy" : "iptables-legacy",
         "-w",
-        what,
+        iptablesOperation,
         "INPUT",
         "-p",
         "udp",
@@ -175,12 +175,12 @@ public final class NetworkNamespace implements AutoCloseable {
    * Runs the task on a new thread inside the namespace. Sockets and processes that the task opens
    * stay in the namespace, even when other threads use them.
    */
-  public <T> T callInNamespace(Callable<T> what) throws IOException, InterruptedException {
+  public <T> T callInNamespace(Callable<T> action) throws IOException, InterruptedException {
     FutureTask<T> task =
         new FutureTask<>(
             () -> {
               moveCurrentThreadIntoNamespace();
-              return what.call();
+              return action.call();
             });
     new Thread(task, "in-" + name).start();
     try {
@@ -230,7 +230,7 @@ public final class NetworkNamespace implements AutoCloseable {
    * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
    * it open.
    */
-  private void awaitNamespaceHolderProcess() throws IOException {
+  private void awaitProcessThatKeepsNamespaceOpen() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
@@ -243,9 +243,9 @@ public final class NetworkNamespace implements AutoCloseable {
     }
   }
 
-  private boolean hasHolderProcessEnteredNamespace(Path ours) throws IOException {
+  private boolean hasHolderProcessEnteredNamespace(Path ownNamespace) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid()));
-    return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ours)
+    return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(ownNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }
 

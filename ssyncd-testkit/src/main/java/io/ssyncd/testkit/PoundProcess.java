@@ -52,7 +52,7 @@ public interface PoundProcess extends AutoCloseable {
   void restart() throws IOException;
 
   /** Rewrites the pound.cfg. The change takes effect on {@link #restartWithCurrentConfig}. */
-  void configure(Farm changed) throws IOException;
+  void configure(Farm newFarm) throws IOException;
 
   /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
   void restartWithCurrentConfig() throws IOException;

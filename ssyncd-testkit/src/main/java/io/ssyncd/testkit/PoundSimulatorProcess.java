@@ -165,7 +165,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   /** Returns an order-independent digest of all sessions. */
-  public String digest() throws IOException {
+  public String sessionDigest() throws IOException {
     return runCommand("digest");
   }
 

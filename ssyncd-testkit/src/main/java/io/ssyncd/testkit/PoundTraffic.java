@@ -23,16 +23,16 @@ public final class PoundTraffic {
    * Returns the session key under which Pound stores a test client, in a service with the given
    * session type.
    *
-   * @param name the client's identifier, such as its cookie value or user name
+   * @param clientName the client's identifier, such as its cookie value or user name
    * @param address the client's source address
    */
-  public static String sessionKey(SimulatorSessionType type, String name, String address) {
+  public static String sessionKey(SimulatorSessionType type, String clientName, String address) {
     return switch (type) {
       case IP -> address;
       case BASIC ->
           Base64.getEncoder()
-              .encodeToString((name + ":secret").getBytes(StandardCharsets.US_ASCII));
-      default -> name;
+              .encodeToString((clientName + ":secret").getBytes(StandardCharsets.US_ASCII));
+      default -> clientName;
     };
   }
 
@@ -46,9 +46,11 @@ public final class PoundTraffic {
    */
   static String request(Farm farm, int listener, int service, byte[] key) throws IOException {
     Farm.Listener at = farm.listeners().get(Math.max(0, listener));
-    Farm.Service to = (listener < 0 ? farm.globals() : at.services()).get(service);
+    Farm.Service to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
     String path =
-        listener < 0 ? to.urlPrefixAsGlobalService(service) : to.urlPrefixInListener(service);
+        listener < 0
+            ? to.urlPrefixForGlobalServicePosition(service)
+            : to.urlPrefixForPositionInListener(service);
     String response = fetchResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
   }
@@ -56,13 +58,14 @@ public final class PoundTraffic {
   /**
    * Makes one request and returns the response's headers and body.
    *
-   * @param at the listener's address
+   * @param listenerAddress the listener's address
    * @param path the service's URL path
    * @param key see {@link #request}; for {@link SimulatorSessionType#IP}, any address of this host
    */
-  public static String fetchResponse(InetSocketAddress at, Farm.Service to, String path, byte[] key)
+  public static String fetchResponse(
+      InetSocketAddress listenerAddress, Farm.Service targetService, String path, byte[] key)
       throws IOException {
-    return fetchResponse(at, to, path, key, TIMEOUT_MILLIS);
+    return fetchResponse(listenerAddress, targetService, path, key, TIMEOUT_MILLIS);
   }
 
   /**
@@ -71,30 +74,34 @@ public final class PoundTraffic {
    * @param timeoutMillis the timeout for connecting and for each read
    */
   public static String fetchResponse(
-      InetSocketAddress at, Farm.Service to, String path, byte[] key, int timeoutMillis)
+      InetSocketAddress listenerAddress,
+      Farm.Service targetService,
+      String path,
+      byte[] key,
+      int timeoutMillis)
       throws IOException {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(timeoutMillis);
-      if (to.type() == SimulatorSessionType.IP) {
+      if (targetService.type() == SimulatorSessionType.IP) {
         String source = new String(key, StandardCharsets.ISO_8859_1);
         socket.bind(new InetSocketAddress(InetAddress.getByName(source), 0));
       }
-      socket.connect(at, timeoutMillis);
-      socket.getOutputStream().write(buildRequest(to, path, key));
+      socket.connect(listenerAddress, timeoutMillis);
+      socket.getOutputStream().write(buildRequest(targetService, path, key));
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1);
     }
   }
 
-  private static byte[] buildRequest(Farm.Service to, String start, byte[] keyBytes) {
+  private static byte[] buildRequest(Farm.Service targetService, String basePath, byte[] keyBytes) {
     String key = new String(keyBytes, StandardCharsets.ISO_8859_1);
-    String path = start;
+    String path = basePath;
     String header = "";
-    switch (to.type()) {
-      case COOKIE -> header = "Cookie: " + to.id() + "=" + key + "\r\n";
-      case URL -> path += "?" + to.id() + "=" + key;
+    switch (targetService.type()) {
+      case COOKIE -> header = "Cookie: " + targetService.id() + "=" + key + "\r\n";
+      case URL -> path += "?" + targetService.id() + "=" + key;
       case PARM -> path += ";" + key;
       case BASIC -> header = "Authorization: Basic " + key + "\r\n";
-      case HEADER -> header = to.id() + ": " + key + "\r\n";
+      case HEADER -> header = targetService.id() + ": " + key + "\r\n";
       case IP, NONE -> {}
     }
     String head = "GET " + path + " HTTP/1.0\r\nHost: x\r\n" + header + "\r\n";

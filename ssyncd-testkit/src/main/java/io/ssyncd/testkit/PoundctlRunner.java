@@ -78,7 +78,7 @@ final class PoundctlRunner {
   private Session parseSession(int listener, int service, Matcher match) {
     int backend = Integer.parseInt(match.group(2));
     String content =
-        farm.listeners().get(listener).services().get(service).backends().get(backend).content();
+        farm.listeners().get(listener).services().get(service).backends().get(backend).address();
     return new Session(
         listener, service, backend, PoundProcess.encodeSessionKey(match.group(1)), content, -1);
   }

@@ -148,7 +148,7 @@ public final class RealPound implements PoundProcess {
               ? new Farm.Listener("127.0.0.1", freePort("127.0.0.1"), services)
               : new Farm.Listener(l.address(), l.port(), services));
     }
-    return new Farm(farm.name(), listeners, farm.globals());
+    return new Farm(farm.name(), listeners, farm.globalServices());
   }
 
   private Farm.Backend assignFreePort(Farm.Backend b) throws IOException {
@@ -156,7 +156,7 @@ public final class RealPound implements PoundProcess {
       return b;
     }
     Farm.Backend found =
-        new Farm.Backend(b.content(), freePort(b.content()), b.priority(), b.disabled());
+        new Farm.Backend(b.address(), freePort(b.address()), b.priority(), b.disabled());
     backends.start(found);
     return found;
   }

@@ -55,14 +55,14 @@ public final class SyncClient implements Closeable {
    * Sends the bytes and waits briefly for the peer to react. Returns false if the peer closed the
    * connection.
    */
-  public boolean sendAndCheckOpen(byte[] bytes, Duration atMost) throws IOException {
+  public boolean sendAndCheckOpen(byte[] bytes, Duration timeout) throws IOException {
     try {
       send(bytes);
     } catch (IOException e) {
       closedByPeer = true;
     }
     if (!closedByPeer) {
-      receiveWithin(atMost.toMillis());
+      receiveWithin(timeout.toMillis());
     }
     return !closedByPeer;
   }
@@ -76,8 +76,8 @@ public final class SyncClient implements Closeable {
    * Returns the next {@code count} bytes, or fewer after a timeout or end of stream. Extra bytes
    * stay buffered for the next call.
    */
-  public byte[] read(int count, Duration atMost) throws IOException {
-    long end = System.nanoTime() + atMost.toNanos();
+  public byte[] read(int count, Duration timeout) throws IOException {
+    long end = System.nanoTime() + timeout.toNanos();
     while (received.size() < count && !closedByPeer && System.nanoTime() < end) {
       receiveWithin(Math.max(1, (end - System.nanoTime()) / 1_000_000));
     }
@@ -91,8 +91,8 @@ public final class SyncClient implements Closeable {
   }
 
   /** Reads until no data has arrived for the given duration, and returns the bytes. */
-  public byte[] readUntilQuiet(Duration quiet) throws IOException {
-    while (!closedByPeer && receiveWithin(quiet.toMillis())) {
+  public byte[] readUntilQuiet(Duration idleTime) throws IOException {
+    while (!closedByPeer && receiveWithin(idleTime.toMillis())) {
       // Nothing to do here: receiveWithin has already buffered the data.
     }
     byte[] all = received.toByteArray();
@@ -101,8 +101,8 @@ public final class SyncClient implements Closeable {
   }
 
   /** Reads until no data has arrived for the given duration, and returns the parsed frames. */
-  public List<SyncFrame> readFrames(Duration quiet) throws IOException {
-    return SyncFrame.parse(readUntilQuiet(quiet));
+  public List<SyncFrame> readFrames(Duration idleTime) throws IOException {
+    return SyncFrame.parse(readUntilQuiet(idleTime));
   }
 
   /**
@@ -111,12 +111,12 @@ public final class SyncClient implements Closeable {
    * @param expected the number of frames to wait for; the result has fewer after a timeout, and
    *     more if more arrive
    */
-  public List<SyncFrame> readFrames(int expected, Duration atMost, Duration quiet)
+  public List<SyncFrame> readFrames(int expected, Duration timeout, Duration idleTime)
       throws IOException {
-    long end = System.nanoTime() + atMost.toNanos();
-    byte[] all = readUntilQuiet(quiet);
+    long end = System.nanoTime() + timeout.toNanos();
+    byte[] all = readUntilQuiet(idleTime);
     while (countCompleteFrames(all) < expected && !closedByPeer && System.nanoTime() < end) {
-      all = SyncFrame.concat(all, readUntilQuiet(quiet));
+      all = SyncFrame.concat(all, readUntilQuiet(idleTime));
     }
     return SyncFrame.parse(all);
   }
@@ -136,17 +136,17 @@ public final class SyncClient implements Closeable {
   }
 
   /** Requests a dump of the farm's sessions and returns the frames. */
-  public List<SyncFrame> requestDump(String farm, Duration quiet) throws IOException {
-    return requestDump(farm, 0, Duration.ZERO, quiet);
+  public List<SyncFrame> requestDump(String farm, Duration idleTime) throws IOException {
+    return requestDump(farm, 0, Duration.ZERO, idleTime);
   }
 
   /**
    * Requests a dump of the farm's sessions and waits for at least the expected number of frames.
    */
-  public List<SyncFrame> requestDump(String farm, int expected, Duration atMost, Duration quiet)
+  public List<SyncFrame> requestDump(String farm, int expected, Duration timeout, Duration idleTime)
       throws IOException {
     send(SyncFrame.syncRequest(farm));
-    return readFrames(expected, atMost, quiet);
+    return readFrames(expected, timeout, idleTime);
   }
 
   /** Returns whether Pound has closed the connection. */

@@ -42,7 +42,7 @@ public record SyncFrame(
   }
 
   /** Returns a well-formed WRITE frame, whose key and content include a trailing NUL. */
-  public static SyncFrame write(
+  public static SyncFrame createWriteFrame(
       String farm, int listener, int service, int backend, String key, long lastAccess) {
     byte[] text = key.getBytes(StandardCharsets.ISO_8859_1);
     return new SyncFrame(
@@ -56,16 +56,16 @@ public record SyncFrame(
         lastAccess);
   }
 
-  public SyncFrame withAction(int other) {
-    return new SyncFrame(other, farm, listener, service, backend, key, content, lastAccess);
+  public SyncFrame withAction(int newAction) {
+    return new SyncFrame(newAction, farm, listener, service, backend, key, content, lastAccess);
   }
 
-  public SyncFrame withKey(byte[] other) {
-    return new SyncFrame(action, farm, listener, service, backend, other, content, lastAccess);
+  public SyncFrame withKey(byte[] newKey) {
+    return new SyncFrame(action, farm, listener, service, backend, newKey, content, lastAccess);
   }
 
-  public SyncFrame withContent(byte[] other) {
-    return new SyncFrame(action, farm, listener, service, backend, key, other, lastAccess);
+  public SyncFrame withContent(byte[] newContent) {
+    return new SyncFrame(action, farm, listener, service, backend, key, newContent, lastAccess);
   }
 
   public SyncFrame withIds(int otherListener, int otherService, int otherBackend) {
@@ -73,8 +73,8 @@ public record SyncFrame(
         action, farm, otherListener, otherService, otherBackend, key, content, lastAccess);
   }
 
-  public SyncFrame withLastAccess(long other) {
-    return new SyncFrame(action, farm, listener, service, backend, key, content, other);
+  public SyncFrame withLastAccess(long newLastAccess) {
+    return new SyncFrame(action, farm, listener, service, backend, key, content, newLastAccess);
   }
 
   /** Returns the key decoded as ISO-8859-1, without a trailing NUL. */
@@ -97,11 +97,15 @@ public record SyncFrame(
   }
 
   /** Encodes the frame with an arbitrary value in the length field. Pound itself always sends 5. */
-  public byte[] encode(int len) {
+  public byte[] encode(int lengthFieldValue) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     ByteBuffer b = ByteBuffer.allocate(64 + name.length + key.length + content.length);
     b.order(ByteOrder.LITTLE_ENDIAN);
-    b.put((byte) 0xef).put((byte) 0xab).put((byte) 6).putShort((short) len).put((byte) action);
+    b.put((byte) 0xef)
+        .put((byte) 0xab)
+        .put((byte) 6)
+        .putShort((short) lengthFieldValue)
+        .put((byte) action);
     b.put((byte) name.length).put(name);
     if (action != SYNC_REQUEST) {
       b.putInt(listener).putInt(service).putInt(backend).put((byte) key.length).put(key);

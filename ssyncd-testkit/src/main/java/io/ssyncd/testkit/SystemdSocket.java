@@ -44,9 +44,9 @@ public final class SystemdSocket implements AutoCloseable {
    * Receives datagrams until one contains the given assignment, and returns all assignments of that
    * datagram.
    */
-  public List<String> receiveUntil(String assignment) throws IOException {
+  public List<String> receiveUntil(String expectedStateLine) throws IOException {
     List<String> assignments = receive();
-    while (!assignments.contains(assignment)) {
+    while (!assignments.contains(expectedStateLine)) {
       assignments = receive();
     }
     return assignments;

@@ -67,15 +67,15 @@ public final class TableIntake implements Intake {
    * Simulates a full ingest queue. While the queue is full, {@link #offer} drops every mutation and
    * returns false.
    */
-  public synchronized void setFull(boolean now) {
-    full = now;
+  public synchronized void setQueueFull(boolean queueFull) {
+    full = queueFull;
   }
 
   /**
    * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
    * labels, which are service and backend IDs that do not depend on the order in pound.cfg.
    */
-  public void enableStableSessionIds() {
+  public void enableStableServiceAndBackendIds() {
     labelsEnabled = true;
   }
 

@@ -152,7 +152,7 @@ abstract class PoundConformance {
   }
 
   static SyncFrame write(int listener, int service, int backend, String key) {
-    return SyncFrame.write(
+    return SyncFrame.createWriteFrame(
         FARM, listener, service, backend, key, System.currentTimeMillis() / 1000);
   }
 

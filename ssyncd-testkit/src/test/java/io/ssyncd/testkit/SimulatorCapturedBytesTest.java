@@ -64,7 +64,7 @@ class SimulatorCapturedBytesTest {
                 .encode());
         client.send(ProtocolCaptures.readCapture("31"));
       } else {
-        pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
+        pound.addSession(frame.listener(), frame.service(), frame.key(), frame.backend());
       }
     }
 
@@ -77,13 +77,13 @@ class SimulatorCapturedBytesTest {
     List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
     SyncFrame first = frames.get(0);
     clock.set(first.lastAccess() - 1);
-    pound.add(first.listener(), first.service(), first.key(), first.backend());
+    pound.addSession(first.listener(), first.service(), first.key(), first.backend());
     expectFrames(1);
 
     for (SyncFrame frame : frames) {
       clock.set(frame.lastAccess());
-      pound.request(frame.listener(), frame.service(), frame.key());
-      pound.request(frame.listener(), frame.service(), frame.key());
+      pound.simulateClientRequest(frame.listener(), frame.service(), frame.key());
+      pound.simulateClientRequest(frame.listener(), frame.service(), frame.key());
     }
 
     assertExactly(ProtocolCaptures.readCapture(capture));
@@ -94,14 +94,15 @@ class SimulatorCapturedBytesTest {
   void deleteEventsMatchCapturedBytes(String capture) throws IOException {
     List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
     for (SyncFrame frame : frames) {
-      pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
+      pound.addSession(frame.listener(), frame.service(), frame.key(), frame.backend());
     }
     expectFrames(frames.size());
 
     SyncFrame first = frames.get(0);
     switch (capture) {
-      case "20" -> pound.delete(first.listener(), first.service(), first.key());
-      case "26" -> pound.flush(first.listener(), first.service(), first.backend());
+      case "20" -> pound.deleteSession(first.listener(), first.service(), first.key());
+      case "26" ->
+          pound.deleteSessionsOfBackend(first.listener(), first.service(), first.backend());
       default -> {
         clock.advance(Fixture.LONG_TTL_SECONDS + 2L);
         pound.expireSessions();
@@ -125,7 +126,7 @@ class SimulatorCapturedBytesTest {
     byte[] captured = ProtocolCaptures.readCapture("02");
     for (SyncFrame frame : SyncFrame.parse(captured)) {
       clock.set(frame.lastAccess());
-      pound.add(frame.listener(), frame.service(), frame.key(), frame.backend());
+      pound.addSession(frame.listener(), frame.service(), frame.key(), frame.backend());
     }
     expectFrames(2);
 
@@ -148,12 +149,12 @@ class SimulatorCapturedBytesTest {
   void ignoresLegacyMasterToBackupFrames() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
-    pound.add(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);
+    pound.addSession(0, 0, PoundProcess.encodeSessionKey("alpha"), 1);
     client.send(ProtocolCaptures.readCapture("51"));
     client.send(ProtocolCaptures.readCapture("31"));
     Awaitility.await().until(() -> pound.stats().dumps() == 2);
 
     assertThat(pound.sessions()).extracting(Session::keyText).containsExactly("alpha");
-    assertThat(pound.stats().ignored()).isEqualTo(4);
+    assertThat(pound.stats().ignoredFrames()).isEqualTo(4);
   }
 }

@@ -33,7 +33,7 @@ class SimulatorProcessTest {
     assertThatThrownBy(
             () ->
                 PoundProcess.startSimulator(
-                    directory, new Farm("f".repeat(27), farm.listeners(), farm.globals())))
+                    directory, new Farm("f".repeat(27), farm.listeners(), farm.globalServices())))
         .hasMessageContaining("farm name of 27");
     PoundProcess.startSimulator(directory, new Farm("f".repeat(26), farm.listeners())).close();
   }
@@ -48,10 +48,10 @@ class SimulatorProcessTest {
       assertThat(pound.runCommandAndReadAllLines("dump"))
           .contains("0 3 1 61 127.0.0.1 1900000000")
           .hasSize(3);
-      String digest = pound.digest();
+      String digest = pound.sessionDigest();
       pound.runCommand("clock +1");
       assertThat(pound.runCommand("touch 0/3 a")).isEmpty();
-      assertThat(pound.digest()).isNotEqualTo(digest);
+      assertThat(pound.sessionDigest()).isNotEqualTo(digest);
       assertThatThrownBy(() -> pound.runCommand("touch 0/3 x")).hasMessageContaining("no such");
       assertThatThrownBy(() -> pound.runCommand("add 0/9 x 0")).hasMessageContaining("no service");
       assertThatThrownBy(() -> pound.runCommand("add 0/3 x 7")).hasMessageContaining("no backend");

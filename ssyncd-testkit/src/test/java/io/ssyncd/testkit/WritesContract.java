@@ -43,7 +43,8 @@ abstract class WritesContract extends PoundConformance {
   @Test
   void dumpOfSessionWith254ByteKeyMatchesCapturedBytes() throws IOException {
     SyncFrame captured = SyncFrame.parse(ProtocolCaptures.readCapture("36")).get(0);
-    SyncFrame sent = SyncFrame.write(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
+    SyncFrame sent =
+        SyncFrame.createWriteFrame(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
     SyncClient client = connect();
     client.send(sent.encode());
@@ -137,7 +138,7 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void poundIgnoresFarmNameAndBackendAddressFieldsOfAWriteFrame() throws IOException {
-    SyncFrame frame = SyncFrame.write("another", 0, 3, 1, "k", 1_900_000_000);
+    SyncFrame frame = SyncFrame.createWriteFrame("another", 0, 3, 1, "k", 1_900_000_000);
 
     SyncFrame session =
         only(writeAndDump(frame.withContent(encodeSessionKey("192.0.2.1\0")).encode()));

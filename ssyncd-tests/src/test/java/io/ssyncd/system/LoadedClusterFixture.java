@@ -31,7 +31,7 @@ public abstract class LoadedClusterFixture {
   void start() {
     cluster =
         ClusterSpec.inDirectory(dir)
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addConfigLine("cluster.durability = fsync")
             // Every Pound receives traffic. A new leader must not adopt local sessions, so that an
             // acknowledged session identifies the leader.

@@ -25,7 +25,7 @@ public final class RecoveryAssertions {
     // A session that is acknowledged after this point may not be applied on every member yet.
     Set<String> keys = acknowledged.keys();
     cluster.awaitConvergence();
-    assertThat(cluster.running()).isEqualTo(cluster.members());
+    assertThat(cluster.runningMembers()).isEqualTo(cluster.members());
     for (DaemonMember member : cluster.members()) {
       assertThat(acknowledged.findKeysMissingOnMember(member, "f1"))
           .as(

@@ -26,7 +26,7 @@ public final class DataStatusResponse extends JsonView {
       return stringField("name");
     }
 
-    public boolean isStarted() {
+    public boolean isReplicationStarted() {
       return json().hasNonNull(LIVE);
     }
 
@@ -57,7 +57,7 @@ public final class DataStatusResponse extends JsonView {
       return stringListField("failing");
     }
 
-    public List<String> preservedCopyNames() {
+    public List<String> preservedDivergedCopyNames() {
       return stringListField("aside");
     }
   }
@@ -102,11 +102,11 @@ public final class DataStatusResponse extends JsonView {
       return stringField("holds", "-");
     }
 
-    public boolean hasAgeSeconds() {
+    public boolean hasSnapshotAge() {
       return json().hasNonNull(AGE_SECONDS);
     }
 
-    public long ageSeconds() {
+    public long snapshotAgeSeconds() {
       return field(AGE_SECONDS).asLong();
     }
 

@@ -19,14 +19,14 @@ public final class HandoverResponse extends JsonView {
     return stringField(SUCCESSOR, "");
   }
 
-  public boolean requiredForceOption() {
+  public boolean succeededOnlyBecauseOfForce() {
     return json().hasNonNull(FORCED);
   }
 
   /**
    * Returns the reason for which the daemon would have refused the command without {@code --force}.
    */
-  public String refusalReasonIgnoredByForce() {
+  public String refusalReasonOverriddenByForce() {
     return stringField(FORCED);
   }
 
@@ -39,7 +39,7 @@ public final class HandoverResponse extends JsonView {
    * Returns how many seconds the caller should add to its usual timeout when it waits for the
    * daemon to exit.
    */
-  public long extraExitDelaySeconds() {
+  public long extraShutdownTimeoutSeconds() {
     return field("delaySeconds").asLong();
   }
 }

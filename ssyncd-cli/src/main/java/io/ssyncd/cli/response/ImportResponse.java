@@ -49,7 +49,7 @@ public final class ImportResponse extends JsonView {
     return stringListField("notes");
   }
 
-  public MessageOutcomeCounts countsFor(String kind) {
+  public MessageOutcomeCounts messageCountsForRecordKind(String kind) {
     return new MessageOutcomeCounts(field(kind));
   }
 
@@ -110,7 +110,7 @@ public final class ImportResponse extends JsonView {
      * Returns how many record deletions from the legacy C++ master the import did not apply to the
      * cluster.
      */
-    public long unappliedDeletions() {
+    public long skippedDeletionCount() {
       return field("kept").asLong();
     }
 

@@ -84,10 +84,10 @@ abstract class JsonView {
     return counts;
   }
 
-  static <T> List<T> mapArrayElements(JsonNode array, Function<JsonNode, T> view) {
+  static <T> List<T> mapArrayElements(JsonNode array, Function<JsonNode, T> viewFactory) {
     List<T> elements = new ArrayList<>(array.size());
     for (JsonNode element : array) {
-      elements.add(view.apply(element));
+      elements.add(viewFactory.apply(element));
     }
     return elements;
   }

@@ -135,7 +135,7 @@ public final class MemberView extends JsonView {
      * failover to the member. Examples are {@code delay} and {@code outage}. Returns {@code none}
      * if the response does not say.
      */
-    public String impact() {
+    public String failoverImpact() {
       return stringField("impact", "none");
     }
   }

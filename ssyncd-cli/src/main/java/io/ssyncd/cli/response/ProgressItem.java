@@ -9,7 +9,7 @@ public final class ProgressItem extends JsonView {
     super(json);
   }
 
-  public String step() {
+  public String currentStepDescription() {
     return stringField("step");
   }
 }

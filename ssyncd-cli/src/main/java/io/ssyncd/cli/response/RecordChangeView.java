@@ -16,7 +16,7 @@ public final class RecordChangeView extends RecordView {
   }
 
   /** Returns {@code put}, {@code delete}, {@code clear} or {@code restored}. */
-  public String op() {
+  public String operationName() {
     return stringField(OP);
   }
 

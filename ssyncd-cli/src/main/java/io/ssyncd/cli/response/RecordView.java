@@ -171,7 +171,7 @@ public class RecordView extends ScopeView {
    * Returns whether the response has JSON null in place of the record, as when a member in {@code
    * ssyncdctl diff} lacks the record.
    */
-  public boolean isNull() {
+  public boolean isRecordMissing() {
     return json().isNull();
   }
 }

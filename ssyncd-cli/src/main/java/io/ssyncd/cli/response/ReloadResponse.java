@@ -19,7 +19,7 @@ public final class ReloadResponse extends JsonView {
     return stringListField("restart");
   }
 
-  public List<String> failures() {
+  public List<String> applyFailures() {
     return stringListField("failed");
   }
 

@@ -25,7 +25,7 @@ public final class ReplyLine extends JsonView {
    * Returns the data item that this line of a streamed reply carries, or null if this line is the
    * final result or error.
    */
-  public @Nullable ObjectNode item() {
+  public @Nullable ObjectNode streamedItem() {
     return field("item") instanceof ObjectNode item ? item : null;
   }
 

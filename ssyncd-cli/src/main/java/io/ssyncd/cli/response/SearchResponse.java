@@ -101,7 +101,7 @@ public final class SearchResponse extends JsonView {
      * backend. Returns false if an earlier entry, which log compaction has since removed, may have
      * made the assignment.
      */
-    public boolean isCertainlyFirstAssignment() {
+    public boolean isKnownToBeInitialBackendAssignment() {
       return field("certain").asBoolean();
     }
   }

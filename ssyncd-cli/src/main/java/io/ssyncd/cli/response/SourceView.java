@@ -41,7 +41,7 @@ public final class SourceView extends ScopeView {
    * member became leader. A setting such as {@code http.adopt} decides whether such records are
    * replicated.
    */
-  public long excludedPreexistingRecordCount() {
+  public long unreplicatedPreLeadershipRecordCount() {
     return field("notAdopted").asLong();
   }
 
@@ -53,7 +53,7 @@ public final class SourceView extends ScopeView {
     return new SourceView(MissingNode.getInstance());
   }
 
-  public boolean isAbsent() {
+  public boolean isMissingFromResponse() {
     return json().isMissingNode();
   }
 }

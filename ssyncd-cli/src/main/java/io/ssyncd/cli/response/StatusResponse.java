@@ -40,11 +40,11 @@ public final class StatusResponse extends ClusterView {
     return new KeepalivedStatus(field("keepalived"));
   }
 
-  public List<SourceView> sources() {
+  public List<SourceView> localChangeSourceStatuses() {
     return mapArrayElements(field("sources"), SourceView::new);
   }
 
-  public List<LocalWriteStatus> sinks() {
+  public List<LocalWriteStatus> localWriteStatuses() {
     return mapArrayElements(field(SINKS), LocalWriteStatus::new);
   }
 
@@ -65,10 +65,10 @@ public final class StatusResponse extends ClusterView {
    * Returns the status of writing replicated records to the local Pound or kernel, for one farm or
    * group of tables. If the response has no such status, all fields of the result are missing.
    *
-   * @param index the position of the farm or group of tables in the list that {@link #sources}
-   *     returns
+   * @param index the position of the farm or group of tables in the list that {@link
+   *     #localChangeSourceStatuses} returns
    */
-  public LocalWriteStatus sinkStatusAtSourceIndex(int index) {
+  public LocalWriteStatus localWriteStatusAt(int index) {
     return new LocalWriteStatus(field(SINKS).path(index));
   }
 
@@ -101,12 +101,12 @@ public final class StatusResponse extends ClusterView {
       return stringField("vip", "unwatched");
     }
 
-    public boolean hasTrackValue() {
+    public boolean hasTrackFileValue() {
       return field(TRACK).isNumber();
     }
 
     /** Returns the number in the track file, which keepalived adds to its VRRP priority. */
-    public int trackValue() {
+    public int trackFileValue() {
       return field(TRACK).asInt();
     }
 

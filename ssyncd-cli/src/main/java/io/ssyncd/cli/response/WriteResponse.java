@@ -60,7 +60,7 @@ public final class WriteResponse extends JsonView {
   }
 
   /** Returns the number of errors of each record kind. A 1.0.0 daemon sends none. */
-  public Map<String, Long> errorsByKind() {
+  public Map<String, Long> errorCountsByRecordKind() {
     return toCountsByFieldName(field("errorsByKind"));
   }
 

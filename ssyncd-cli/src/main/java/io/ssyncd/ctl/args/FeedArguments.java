@@ -48,7 +48,7 @@ public final class FeedArguments {
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.of(kind);
-    return farm == null ? nouns.allScopesLabel() : nouns.scope() + " " + farm;
+    return farm == null ? nouns.allScopesLabel() : nouns.containerNoun() + " " + farm;
   }
 
   public ObjectNode buildRequest(String commandName) {

@@ -3,11 +3,12 @@ package io.ssyncd.ctl.args;
 /**
  * The wording that messages use for one record kind.
  *
- * @param scope the noun for what holds the records: "farm", "table" or "map"
- * @param records the plural noun for the records, such as "HTTP sessions"
- * @param cleared the phrase that {@code ssyncdctl clear} prints after the number of removed records
+ * @param containerNoun the noun for what holds the records: "farm", "table" or "map"
+ * @param recordsNoun the plural noun for the records, such as "HTTP sessions"
+ * @param clearResultPhrase the phrase that {@code ssyncdctl clear} prints after the number of
+ *     removed records
  */
-public record RecordKindLabels(String scope, String records, String cleared) {
+public record RecordKindLabels(String containerNoun, String recordsNoun, String clearResultPhrase) {
   public static RecordKindLabels of(String kind) {
     return switch (kind) {
       case RecordKindArgument.HTTP ->
@@ -23,6 +24,6 @@ public record RecordKindLabels(String scope, String records, String cleared) {
 
   /** Returns a phrase such as "all farms" or "all tables". */
   public String allScopesLabel() {
-    return "all " + scope + "s";
+    return "all " + containerNoun + "s";
   }
 }

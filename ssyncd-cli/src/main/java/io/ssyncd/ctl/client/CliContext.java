@@ -79,7 +79,7 @@ public final class CliContext {
    * Returns whether the output is text on a terminal, which a person rather than a script reads.
    */
   public boolean isInteractive() {
-    return terminal.out() && !isJson();
+    return terminal.stdoutIsTerminal() && !isJson();
   }
 
   public PrintStream err() {
@@ -122,7 +122,8 @@ public final class CliContext {
   public DaemonResponse sendWithProgress(ObjectNode request, String activity)
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(activity)) {
-      return sendRequest(request, item -> progress.setDetail(new ProgressItem(item).step()));
+      return sendRequest(
+          request, item -> progress.setDetail(new ProgressItem(item).currentStepDescription()));
     }
   }
 
@@ -142,12 +143,12 @@ public final class CliContext {
   /**
    * Prompts for confirmation. Without a terminal on standard input, it returns true at once.
    *
-   * @param cancellation the message to print if the operator declines
+   * @param messageIfDeclined the message to print if the operator declines
    */
-  public boolean confirm(String question, String cancellation) {
+  public boolean confirm(String question, String messageIfDeclined) {
     boolean confirmed = ConfirmationPrompt.confirm(question, err);
     if (!confirmed) {
-      err.println(cancellation);
+      err.println(messageIfDeclined);
     }
     return confirmed;
   }
@@ -194,11 +195,11 @@ public final class CliContext {
    * Prints {@code terminalText} on a terminal. Otherwise prints the wording of the legacy C++
    * ssyncdctl, which existing scripts expect.
    */
-  public void printTerminalOrLegacyText(String legacy, String terminalText) {
+  public void printTerminalOrLegacyText(String legacyText, String terminalText) {
     if (isInteractive()) {
       printUtf8(terminalText + "\n");
     } else {
-      printInLegacyFormat(legacy);
+      printInLegacyFormat(legacyText);
     }
   }
 

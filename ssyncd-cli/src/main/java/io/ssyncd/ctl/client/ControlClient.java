@@ -134,19 +134,19 @@ public final class ControlClient {
     }
   }
 
-  private static void sendBody(Path body, SocketChannel to, IdleTimeout idleTimer)
+  private static void sendBody(Path body, SocketChannel channel, IdleTimeout idleTimer)
       throws IOException {
     ByteBuffer chunk = ByteBuffer.allocate(BODY_CHUNK_BYTES);
     try (FileChannel from = FileChannel.open(body, StandardOpenOption.READ)) {
       while (from.read(chunk.clear()) >= 0) {
         chunk.flip();
         while (chunk.hasRemaining()) {
-          to.write(chunk);
+          channel.write(chunk);
           idleTimer.reset();
         }
       }
     }
-    to.shutdownOutput();
+    channel.shutdownOutput();
   }
 
   private static SocketChannel openUnixSocketChannel() throws IOException {
@@ -159,7 +159,7 @@ public final class ControlClient {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       idleTimer.reset();
       ReplyLine reply = new ReplyLine(JsonText.parse(line));
-      ObjectNode item = reply.item();
+      ObjectNode item = reply.streamedItem();
       if (item != null) {
         items.onItem(item);
       } else if (reply.hasError()) {

@@ -76,15 +76,17 @@ public final class DaemonStartupWait {
     return false;
   }
 
-  private boolean isStarting(Path process, double uptime) {
+  private boolean isStarting(Path procPidDirectory, double systemUptimeSeconds) {
     try {
-      String stat = Files.readString(process.resolve("stat"), StandardCharsets.ISO_8859_1);
+      String stat = Files.readString(procPidDirectory.resolve("stat"), StandardCharsets.ISO_8859_1);
       String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
-      double age = uptime - Long.parseLong(fields[START_TIME_FIELD]) / TICKS_PER_SECOND;
+      double age =
+          systemUptimeSeconds - Long.parseLong(fields[START_TIME_FIELD]) / TICKS_PER_SECOND;
       if (age > maxStartupTime.toSeconds()) {
         return false;
       }
-      String line = Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1);
+      String line =
+          Files.readString(procPidDirectory.resolve("cmdline"), StandardCharsets.ISO_8859_1);
       return line.contains("\0" + MAIN + "\0") || line.contains("/ssyncd\0");
     } catch (IOException | NumberFormatException e) {
       // Ignore the error, which means that the process has exited or that this user cannot read its

@@ -66,37 +66,37 @@ public final class JsonText {
    * Writes the tree recursively, because Jackson's built-in node serialization would load an
    * ObjectMapper.
    */
-  private static void write(JsonNode node, JsonGenerator to) throws IOException {
+  private static void write(JsonNode node, JsonGenerator generator) throws IOException {
     switch (node.getNodeType()) {
       case OBJECT -> {
-        to.writeStartObject();
+        generator.writeStartObject();
         for (Map.Entry<String, JsonNode> field : node.properties()) {
-          to.writeFieldName(field.getKey());
-          write(field.getValue(), to);
+          generator.writeFieldName(field.getKey());
+          write(field.getValue(), generator);
         }
-        to.writeEndObject();
+        generator.writeEndObject();
       }
       case ARRAY -> {
-        to.writeStartArray();
+        generator.writeStartArray();
         for (JsonNode each : node) {
-          write(each, to);
+          write(each, generator);
         }
-        to.writeEndArray();
+        generator.writeEndArray();
       }
-      case STRING -> to.writeString(node.textValue());
-      case BOOLEAN -> to.writeBoolean(node.booleanValue());
-      case NUMBER -> writeNumber(node, to);
-      default -> to.writeNull();
+      case STRING -> generator.writeString(node.textValue());
+      case BOOLEAN -> generator.writeBoolean(node.booleanValue());
+      case NUMBER -> writeNumber(node, generator);
+      default -> generator.writeNull();
     }
   }
 
-  private static void writeNumber(JsonNode node, JsonGenerator to) throws IOException {
+  private static void writeNumber(JsonNode node, JsonGenerator generator) throws IOException {
     if (node.isIntegralNumber() && node.canConvertToLong()) {
-      to.writeNumber(node.longValue());
+      generator.writeNumber(node.longValue());
     } else if (node.isIntegralNumber()) {
-      to.writeNumber(node.bigIntegerValue());
+      generator.writeNumber(node.bigIntegerValue());
     } else {
-      to.writeNumber(node.doubleValue());
+      generator.writeNumber(node.doubleValue());
     }
   }
 

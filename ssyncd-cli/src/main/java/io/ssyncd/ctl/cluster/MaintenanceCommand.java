@@ -87,8 +87,8 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.requiredForceOption()) {
-      context.err().println(TerminalEscaper.escape(handover.refusalReasonIgnoredByForce()));
+    if (handover.succeededOnlyBecauseOfForce()) {
+      context.err().println(TerminalEscaper.escape(handover.refusalReasonOverriddenByForce()));
     }
     return response.exitCode();
   }

@@ -37,7 +37,9 @@ public final class ReloadCommand extends BaseCommand {
     StringBuilder out = new StringBuilder();
     appendKeyList(out, "changed: ", result.appliedKeys());
     appendKeyList(out, "needs a restart: ", result.keysNeedingRestart());
-    result.failures().forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
+    result
+        .applyFailures()
+        .forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");
     }

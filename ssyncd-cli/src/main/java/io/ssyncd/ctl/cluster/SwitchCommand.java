@@ -97,12 +97,12 @@ public final class SwitchCommand extends BaseCommand {
     if (context.isJson()) {
       context.printVersionedJson(response.result());
     }
-    if (handover.requiredForceOption()) {
+    if (handover.succeededOnlyBecauseOfForce()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.refusalReasonIgnoredByForce())
+                  + TerminalEscaper.escape(handover.refusalReasonOverriddenByForce())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }

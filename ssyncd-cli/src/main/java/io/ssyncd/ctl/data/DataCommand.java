@@ -30,9 +30,9 @@ public final class DataCommand extends BaseCommand {
   /**
    * Prints the status of a dataset, or of all datasets if the name is empty. Returns the exit code.
    */
-  static int printStatus(CliContext context, String set) throws ControlException {
+  static int printStatus(CliContext context, String datasetName) throws ControlException {
     return context.printResponse(
-        context.sendRequest(CliContext.newRequest("data-status").put("set", set)),
+        context.sendRequest(CliContext.newRequest("data-status").put("set", datasetName)),
         json -> DatasetText.formatStatus(new DataStatusResponse(json)));
   }
 }

@@ -58,8 +58,9 @@ public final class ClearCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     Optional<String> name = ScopeArgument.parse(scope, kind);
     RecordKindLabels labels = RecordKindLabels.of(kind);
-    String scopeLabel = name.map(one -> labels.scope() + " " + one).orElse(labels.allScopesLabel());
-    String selection = "the " + labels.records() + " of " + scopeLabel;
+    String scopeLabel =
+        name.map(one -> labels.containerNoun() + " " + one).orElse(labels.allScopesLabel());
+    String selection = "the " + labels.recordsNoun() + " of " + scopeLabel;
     if (!yes
         && !context.confirm(
             "Delete " + selection + " on all members?", "Cancelled. No records were deleted.")) {
@@ -77,13 +78,13 @@ public final class ClearCommand extends BaseCommand {
         context
             .err()
             .println(
-                labels.scope()
+                labels.containerNoun()
                     + " "
                     + TerminalEscaper.escape(table.getKey())
                     + ": "
                     + table.getValue()
                     + " "
-                    + labels.cleared());
+                    + labels.clearResultPhrase());
       }
     }
     return response.exitCode();

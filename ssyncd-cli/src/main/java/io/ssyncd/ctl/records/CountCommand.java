@@ -53,7 +53,8 @@ public final class CountCommand extends BaseCommand {
         context.isJson()
             ? new ItemPrinter.Json(context)
             : LegacyItemPrinter.forCountCommand(context);
-    ItemPrinter printer = EmptyResultNotice.wrapPrinterIfNoticeApplies(context, kind, name, plain);
+    ItemPrinter printer =
+        EmptyResultNotice.addEmptyListingNoticeIfNeeded(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
     return response.exitCode();

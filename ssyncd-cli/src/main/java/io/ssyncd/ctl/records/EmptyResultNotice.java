@@ -32,14 +32,14 @@ final class EmptyResultNotice implements ItemPrinter {
    * empty. Returns {@code out} unwrapped unless the output is a terminal or the command names an
    * nftables map.
    */
-  static ItemPrinter wrapPrinterIfNoticeApplies(
+  static ItemPrinter addEmptyListingNoticeIfNeeded(
       CliContext context, String kind, Optional<String> scope, ItemPrinter out) {
     RecordKindLabels labels = RecordKindLabels.of(kind);
     boolean map = kind.equals(RecordKindArgument.NFT) && scope.isPresent();
     String emptyDescription =
         scope
-            .map(name -> "no records of " + labels.scope() + " " + name)
-            .orElse("no " + labels.records());
+            .map(name -> "no records of " + labels.containerNoun() + " " + name)
+            .orElse("no " + labels.recordsNoun());
     return map || context.isInteractive()
         ? new EmptyResultNotice(context, emptyDescription, out)
         : out;

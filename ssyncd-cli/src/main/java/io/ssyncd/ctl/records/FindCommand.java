@@ -88,7 +88,7 @@ public final class FindCommand extends BaseCommand {
     }
     String description =
         "assigned at log index " + since.index() + ", " + TimeText.formatTimestamp(since.time());
-    if (!since.isCertainlyFirstAssignment()) {
+    if (!since.isKnownToBeInitialBackendAssignment()) {
       description +=
           "; first assigned possibly before index "
               + log.firstIndex()

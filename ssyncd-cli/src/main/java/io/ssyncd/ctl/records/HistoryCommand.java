@@ -100,7 +100,7 @@ public final class HistoryCommand extends BaseCommand {
                     + "  "
                     + TimeText.formatTimestamp(change.changedAt())
                     + "  "
-                    + ColumnText.alignLeft(change.op(), 8),
+                    + ColumnText.alignLeft(change.operationName(), 8),
                 " ".repeat(44),
                 RecordText.describeValue(change)));
       }

@@ -35,7 +35,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
 
   private final CliContext context;
   private final boolean terminal =
-      Terminal.current().err() && Terminal.current().supportsCursorMovement();
+      Terminal.current().stderrIsTerminal() && Terminal.current().supportsCursorMovement();
   private final Thread shutdownHook =
       Threads.newThread("import-stopped", this::stopImportOnShutdown);
   private final CountDownLatch closedLatch = new CountDownLatch(1);
@@ -140,7 +140,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                 report.elapsedSeconds(),
                 report.hasReceivedAllRecords() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      MessageOutcomeCounts counts = report.countsFor(kind);
+      MessageOutcomeCounts counts = report.messageCountsForRecordKind(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
@@ -157,7 +157,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
               .formatted(
                   counts.appliedDeletions(),
                   counts.pendingDeletions(),
-                  counts.unappliedDeletions()));
+                  counts.skippedDeletionCount()));
       for (Map.Entry<String, Long> reason : counts.refusedByReason().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }

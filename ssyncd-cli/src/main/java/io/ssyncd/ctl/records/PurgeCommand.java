@@ -88,7 +88,7 @@ public final class PurgeCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = buildRequest();
-    if (!dryRun && !yes && Terminal.current().in()) {
+    if (!dryRun && !yes && Terminal.current().stdinIsTerminal()) {
       DaemonResponse found =
           context.sendLongRunningRequest(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretsSkipped(found.result());

@@ -113,7 +113,7 @@ public final class WatchCommand extends BaseCommand {
   }
 
   static String formatChange(RecordChangeView item) {
-    String op = item.op();
+    String op = item.operationName();
     String location =
         switch (op) {
           case "restored" -> "all records";

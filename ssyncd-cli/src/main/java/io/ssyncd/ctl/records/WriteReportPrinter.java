@@ -32,21 +32,25 @@ final class WriteReportPrinter {
 
   private WriteReportPrinter() {}
 
-  static void print(DaemonResponse response, ArrayNode kinds, CliContext context) {
+  static void print(DaemonResponse response, ArrayNode requestedRecordKinds, CliContext context) {
     WriteResponse report = new WriteResponse(response.result());
     if (!report.dryRun() && !context.isInteractive()) {
-      legacyResultLines(report, kinds, response.exitCode()).forEach(context::printInLegacyFormat);
+      legacyResultLines(report, requestedRecordKinds, response.exitCode())
+          .forEach(context::printInLegacyFormat);
     }
     formatReport(report).forEach(context.err()::println);
   }
 
   /** Returns the legacy C++ tool's success or failure line for each record kind. */
-  static List<String> legacyResultLines(WriteResponse report, ArrayNode kinds, int exit) {
-    return recordKindsCoveredByReport(report, kinds).stream()
+  static List<String> legacyResultLines(
+      WriteResponse report, ArrayNode requestedRecordKinds, int exitCode) {
+    return recordKindsCoveredByReport(report, requestedRecordKinds).stream()
         .map(
             kind ->
                 legacyResultLine(
-                    kind, exit == ExitCode.OK || didKindSucceedDespitePartialFailure(report, kind)))
+                    kind,
+                    exitCode == ExitCode.OK
+                        || wasRecordKindWrittenDespiteOtherErrors(report, kind)))
         .toList();
   }
 
@@ -58,7 +62,7 @@ final class WriteReportPrinter {
     Set<String> written = new LinkedHashSet<>();
     kinds.forEach(kind -> written.add(kind.asText()));
     report.reportsPerFarmOrTable().forEach(scope -> written.add(scope.kind()));
-    written.addAll(report.errorsByKind().keySet());
+    written.addAll(report.errorCountsByRecordKind().keySet());
     return written;
   }
 
@@ -73,7 +77,7 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean didKindSucceedDespitePartialFailure(WriteResponse report, String kind) {
+  private static boolean wasRecordKindWrittenDespiteOtherErrors(WriteResponse report, String kind) {
     if (!report.result().equals("partial")) {
       return false;
     }
@@ -96,10 +100,11 @@ final class WriteReportPrinter {
    */
   private static boolean hasError(WriteResponse report, String kind) {
     long attributed = 0;
-    for (long count : report.errorsByKind().values()) {
+    for (long count : report.errorCountsByRecordKind().values()) {
       attributed += count;
     }
-    return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
+    return report.errorCountsByRecordKind().containsKey(kind)
+        || attributed < report.errors().size();
   }
 
   /** Formats an age for people, such as "3 min 5 s ago". */

@@ -97,9 +97,9 @@ final class SnapshotSaveCommand extends BaseCommand {
     }
   }
 
-  private static DaemonResponse downloadSnapshot(CliContext context, Path to)
+  private static DaemonResponse downloadSnapshot(CliContext context, Path targetFile)
       throws ControlException, IOException {
-    try (FileChannel channel = FileChannel.open(to, StandardOpenOption.WRITE);
+    try (FileChannel channel = FileChannel.open(targetFile, StandardOpenOption.WRITE);
         OutputStream out = Channels.newOutputStream(channel);
         TerminalProgressLine progress = context.startProgress("saving")) {
       IOException[] failed = new IOException[1];

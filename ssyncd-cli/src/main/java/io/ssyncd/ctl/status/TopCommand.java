@@ -56,7 +56,7 @@ public final class TopCommand extends BaseCommand {
       throw usageError("--interval must be between 1s and 60s");
     }
     Terminal terminal = Terminal.current();
-    if (once || context.isJson() || !terminal.in() || !terminal.out()) {
+    if (once || context.isJson() || !terminal.stdinIsTerminal() || !terminal.stdoutIsTerminal()) {
       return printOnce(context);
     }
     return terminal.supportsCursorMovement() ? runFullScreen(context) : printRepeatedly(context);
@@ -76,8 +76,8 @@ public final class TopCommand extends BaseCommand {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
       node.put("intervalMs", rates.interval().toMillis());
-      node.put("entries", rates.entries());
-      node.put("changes", rates.changes());
+      node.put("entries", rates.logEntriesPerSecond());
+      node.put("changes", rates.recordChangesPerSecond());
       node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {

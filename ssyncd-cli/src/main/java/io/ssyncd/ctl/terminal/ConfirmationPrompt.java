@@ -21,15 +21,15 @@ public final class ConfirmationPrompt {
    * prompt if standard input is not a terminal.
    *
    * @param question the prompt, without the "[y/N]" suffix
-   * @param to the stream for the prompt, normally standard error, because a program may read
-   *     standard output
+   * @param promptStream the stream for the prompt, normally standard error, because a program may
+   *     read standard output
    */
-  public static boolean confirm(String question, PrintStream to) {
-    if (!Terminal.current().in()) {
+  public static boolean confirm(String question, PrintStream promptStream) {
+    if (!Terminal.current().stdinIsTerminal()) {
       return true;
     }
-    to.print(TerminalEscaper.escape(question) + " [y/N] ");
-    to.flush();
+    promptStream.print(TerminalEscaper.escape(question) + " [y/N] ");
+    promptStream.flush();
     String answer = readLine();
     return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
   }

@@ -6,12 +6,16 @@ import java.util.Map;
  * Describes which standard streams are terminals. The {@code bin/ssyncdctl} script detects this,
  * because Java cannot test each stream separately and behaves differently across releases.
  *
- * @param in whether standard input is a terminal
- * @param out whether standard output is a terminal
- * @param err whether standard error is a terminal
+ * @param stdinIsTerminal whether standard input is a terminal
+ * @param stdoutIsTerminal whether standard output is a terminal
+ * @param stderrIsTerminal whether standard error is a terminal
  * @param supportsCursorMovement whether the terminal can move the cursor
  */
-public record Terminal(boolean in, boolean out, boolean err, boolean supportsCursorMovement) {
+public record Terminal(
+    boolean stdinIsTerminal,
+    boolean stdoutIsTerminal,
+    boolean stderrIsTerminal,
+    boolean supportsCursorMovement) {
   /**
    * The system property in which {@code bin/ssyncdctl} lists the file descriptors (0, 1, 2) that
    * are terminals.
@@ -23,12 +27,12 @@ public record Terminal(boolean in, boolean out, boolean err, boolean supportsCur
     return parse(System.getProperty(PROPERTY, ""), System.getenv());
   }
 
-  static Terminal parse(String streams, Map<String, String> environment) {
+  static Terminal parse(String terminalFileDescriptors, Map<String, String> environment) {
     String term = environment.getOrDefault("TERM", "dumb");
     return new Terminal(
-        streams.contains("0"),
-        streams.contains("1"),
-        streams.contains("2"),
+        terminalFileDescriptors.contains("0"),
+        terminalFileDescriptors.contains("1"),
+        terminalFileDescriptors.contains("2"),
         !term.isEmpty() && !term.equals("dumb"));
   }
 }

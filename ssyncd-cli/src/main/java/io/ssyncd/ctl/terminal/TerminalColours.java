@@ -23,7 +23,7 @@ public final class TerminalColours {
    * unset or empty.
    */
   static boolean isColourEnabled(Terminal terminal, Map<String, String> environment) {
-    return terminal.out()
+    return terminal.stdoutIsTerminal()
         && terminal.supportsCursorMovement()
         && environment.getOrDefault("NO_COLOR", "").isEmpty();
   }

@@ -27,7 +27,7 @@ public final class TerminalProgressLine implements AutoCloseable {
   public TerminalProgressLine(PrintStream err, Terminal terminal, String activity) {
     this.err = err;
     this.activity = activity;
-    if (terminal.err() && terminal.supportsCursorMovement()) {
+    if (terminal.stderrIsTerminal() && terminal.supportsCursorMovement()) {
       thread.start();
     }
   }

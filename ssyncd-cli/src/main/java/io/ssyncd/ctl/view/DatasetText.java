@@ -25,28 +25,30 @@ public final class DatasetText {
     return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
-  private static String formatDataset(DatasetView set) {
+  private static String formatDataset(DatasetView dataset) {
     StringBuilder out = new StringBuilder();
-    if (set.isStarted()) {
+    if (dataset.isReplicationStarted()) {
       out.append(
           WordWrapper.wrap(
-              "", "  ", formatWhereDatasetIsWritable(set) + formatNewestSnapshot(set.snapshots())));
-      if (!set.originDescription().isEmpty()) {
-        out.append(WordWrapper.wrap("  ", "  ", set.originDescription()));
+              "",
+              "  ",
+              formatWhereDatasetIsWritable(dataset) + formatNewestSnapshot(dataset.snapshots())));
+      if (!dataset.originDescription().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", dataset.originDescription()));
       }
-      if (!set.replicas().isEmpty()) {
-        out.append('\n').append(replicaTable(set));
+      if (!dataset.replicas().isEmpty()) {
+        out.append('\n').append(replicaTable(dataset));
       }
     } else {
       out.append(
           WordWrapper.wrap(
               "",
               "  ",
-              formatWhereDatasetIsWritable(set)
+              formatWhereDatasetIsWritable(dataset)
                   + ". Move leadership to the host with the data. On that host, run:"));
-      out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + set.name()));
+      out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
     }
-    for (String name : set.failingMembers()) {
+    for (String name : dataset.failingMembers()) {
       out.append(
           WordWrapper.wrap(
               "! ",
@@ -55,20 +57,20 @@ public final class DatasetText {
                   + name
                   + ". Run ssyncdctl status on that member for the reason."));
     }
-    for (String name : set.preservedCopyNames()) {
+    for (String name : dataset.preservedDivergedCopyNames()) {
       out.append(WordWrapper.wrap("! Preserved copy on this host: ", "  ", name));
     }
     return out.toString();
   }
 
-  private static String formatWhereDatasetIsWritable(DatasetView set) {
-    String name = set.name();
-    if (!set.isStarted()) {
+  private static String formatWhereDatasetIsWritable(DatasetView dataset) {
+    String name = dataset.name();
+    if (!dataset.isReplicationStarted()) {
       return name + ": NOT STARTED";
     }
     return name
-        + (set.isWritableOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
-        + set.lastWritableMemberName();
+        + (dataset.isWritableOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
+        + dataset.lastWritableMemberName();
   }
 
   private static String formatNewestSnapshot(List<GenerationView> generations) {
@@ -82,7 +84,7 @@ public final class DatasetText {
         + TimeText.formatTimestamp(last.takenAt());
   }
 
-  private static TextGrid replicaTable(DatasetView set) {
+  private static TextGrid replicaTable(DatasetView dataset) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 18),
@@ -91,7 +93,7 @@ public final class DatasetText {
             TextGrid.leftAlignedColumn("GENERATION", 20),
             TextGrid.rightAlignedColumn("AGE", 11),
             TextGrid.rightAlignedColumn("BYTES BEHIND", 13));
-    for (DatasetReplica copy : set.replicas()) {
+    for (DatasetReplica copy : dataset.replicas()) {
       grid.addRow(
           copy.member(),
           copy.reachable() ? "yes" : "NO",
@@ -104,16 +106,16 @@ public final class DatasetText {
   }
 
   private static Optional<String> formatAge(DatasetReplica copy) {
-    return copy.hasAgeSeconds()
-        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(copy.ageSeconds())))
+    return copy.hasSnapshotAge()
+        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(copy.snapshotAgeSeconds())))
         : Optional.empty();
   }
 
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
-  static String formatSummary(DatasetView set) {
-    StringBuilder out = new StringBuilder(formatWhereDatasetIsWritable(set));
-    if (set.isStarted()) {
-      for (DatasetReplica copy : set.replicas()) {
+  static String formatSummary(DatasetView dataset) {
+    StringBuilder out = new StringBuilder(formatWhereDatasetIsWritable(dataset));
+    if (dataset.isReplicationStarted()) {
+      for (DatasetReplica copy : dataset.replicas()) {
         String state = copy.state();
         out.append("; ")
             .append(copy.member())
@@ -129,9 +131,9 @@ public final class DatasetText {
   }
 
   /** Formats the result of {@code data start}, {@code data snapshot} or {@code data pull}. */
-  public static String formatSnapshotResult(DataActionResponse result, String words) {
+  public static String formatSnapshotResult(DataActionResponse result, String actionDescription) {
     return WordWrapper.wrap(
-        "", "  ", result.datasetName() + ": " + words + " " + result.snapshotName());
+        "", "  ", result.datasetName() + ": " + actionDescription + " " + result.snapshotName());
   }
 
   /** Formats the output of {@code ssyncdctl data drop}. */

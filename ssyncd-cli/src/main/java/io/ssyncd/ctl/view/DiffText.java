@@ -42,14 +42,14 @@ public final class DiffText {
           scope.recordCountOnSecondMember(),
           scope.comparisonResult());
     }
-    for (String rest : diff.nonRecordStateDifferences()) {
+    for (String rest : diff.differencesOtherThanRecords()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.records()) {
       RecordView one = record.recordOnFirstMember();
       RecordView two = record.recordOnSecondMember();
       appendLine(out, "");
-      appendLine(out, "%s", formatRecordKey(one.isNull() ? two : one));
+      appendLine(out, "%s", formatRecordKey(one.isRecordMissing() ? two : one));
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
@@ -77,7 +77,7 @@ public final class DiffText {
   }
 
   private static String formatRecordValue(RecordView record) {
-    if (record.isNull()) {
+    if (record.isRecordMissing()) {
       return "-";
     }
     if (record.hasFormattedValue()) {

@@ -52,14 +52,14 @@ public final class FarmAndTableStatusText {
    * member lacks one of the two statuses, all fields of that status are missing.
    *
    * @param source the status of reading changes from the local Pound or kernel
-   * @param sink the status of writing replicated records to the local Pound or kernel
+   * @param localWriteStatus the status of writing replicated records to the local Pound or kernel
    */
   private record FarmOrTableRow(
-      String name, long records, SourceView source, LocalWriteStatus sink) {
+      String name, long recordCount, SourceView source, LocalWriteStatus localWriteStatus) {
     boolean hasProblem() {
-      return !source.isAbsent()
+      return !source.isMissingFromResponse()
           && source.isReplicationStarted()
-          && (!source.connected() || sink.hasLastError());
+          && (!source.connected() || localWriteStatus.hasLastError());
     }
   }
 
@@ -71,7 +71,7 @@ public final class FarmAndTableStatusText {
     rows.sort(
         Comparator.comparing(FarmOrTableRow::hasProblem)
             .reversed()
-            .thenComparing(Comparator.comparing(FarmOrTableRow::records).reversed())
+            .thenComparing(Comparator.comparing(FarmOrTableRow::recordCount).reversed())
             .thenComparing(FarmOrTableRow::name));
     List<FarmOrTableRow> shown = rows.subList(0, Math.min(maxRows, rows.size()));
     TextGrid grid = verbose ? buildDetailTable(shown) : buildSummaryTable(shown);
@@ -88,12 +88,12 @@ public final class FarmAndTableStatusText {
             TextGrid.leftAlignedColumn(HEADING, 38),
             TextGrid.rightAlignedColumn("RECORDS", 10),
             TextGrid.leftAlignedColumn("ON THIS HOST", 30));
-    rows.forEach(row -> grid.addRow(row.name(), row.records(), formatLocalStateCell(row)));
+    rows.forEach(row -> grid.addRow(row.name(), row.recordCount(), formatLocalStateCell(row)));
     return grid;
   }
 
   private static String formatLocalStateCell(FarmOrTableRow row) {
-    if (row.source().isAbsent()) {
+    if (row.source().isMissingFromResponse()) {
       return "";
     }
     if (!row.source().isReplicationStarted()) {
@@ -102,7 +102,7 @@ public final class FarmAndTableStatusText {
     if (!row.source().connected()) {
       return "NOT CONNECTED";
     }
-    return row.sink().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
+    return row.localWriteStatus().hasLastError() ? "WRITE FAILED; see --verbose" : "OK";
   }
 
   private TextGrid buildDetailTable(List<FarmOrTableRow> rows) {
@@ -116,15 +116,15 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("EVENTS", 9),
             TextGrid.rightAlignedColumn("LAST WRITE", 10));
     for (FarmOrTableRow row : rows) {
-      boolean hasSource = !row.source().isAbsent();
+      boolean hasSource = !row.source().isMissingFromResponse();
       grid.addRow(
           row.name(),
-          row.records(),
+          row.recordCount(),
           !hasSource ? "" : row.source().connected() ? "up" : "DOWN",
           !hasSource ? "" : formatReplicationStateCell(row.source()),
-          !hasSource ? "" : row.sink().state(),
+          !hasSource ? "" : row.localWriteStatus().state(),
           hasSource ? MembersText.numberOrDash(row.source().eventCount()) : "",
-          hasSource ? TimeText.formatAgo(row.sink().lastWriteTime(), now) : "");
+          hasSource ? TimeText.formatAgo(row.localWriteStatus().lastWriteTime(), now) : "");
     }
     return grid;
   }
@@ -164,7 +164,7 @@ public final class FarmAndTableStatusText {
       }
     }
     List<FarmOrTableRow> rows = new ArrayList<>();
-    List<SourceView> sources = status.sources();
+    List<SourceView> sources = status.localChangeSourceStatuses();
     for (int i = 0; i < sources.size(); i++) {
       SourceView source = sources.get(i);
       String kind = source.kind();
@@ -180,7 +180,7 @@ public final class FarmAndTableStatusText {
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
                   : records == null ? 0 : records,
               source,
-              status.sinkStatusAtSourceIndex(i)));
+              status.localWriteStatusAt(i)));
     }
     unlistedCounts.forEach(
         (name, records) ->
@@ -199,15 +199,15 @@ public final class FarmAndTableStatusText {
   }
 
   private void appendUnreplicatedSessionNotes() {
-    for (SourceView source : status.sources()) {
-      if (source.excludedPreexistingRecordCount() > 0) {
+    for (SourceView source : status.localChangeSourceStatuses()) {
+      if (source.unreplicatedPreLeadershipRecordCount() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.kindAndScopeLabel(source)
                     + ": "
-                    + source.excludedPreexistingRecordCount()
+                    + source.unreplicatedPreLeadershipRecordCount()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -228,7 +228,7 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("REFUSED", 7),
             TextGrid.rightAlignedColumn("MISMATCH", 8));
     int rows = 0;
-    for (LocalWriteStatus sink : status.sinks()) {
+    for (LocalWriteStatus sink : status.localWriteStatuses()) {
       for (ScopeReportView report : sink.lastWriteReports()) {
         if (rows++ < maxRows) {
           grid.addRow(
@@ -248,7 +248,7 @@ public final class FarmAndTableStatusText {
     if (rows > 0) {
       out.append('\n').append(grid);
     }
-    for (LocalWriteStatus sink : status.sinks()) {
+    for (LocalWriteStatus sink : status.localWriteStatuses()) {
       if (sink.hasLastError()) {
         out.append(
             WordWrapper.wrap(

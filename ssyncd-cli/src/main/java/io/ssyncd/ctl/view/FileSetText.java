@@ -52,17 +52,17 @@ public final class FileSetText {
     return version.state().equals("live");
   }
 
-  private static String formatHeadline(FileSetStatusView set) {
-    String name = set.name() + ", " + set.path() + ": ";
-    if (!set.hasCurrentVersion()) {
+  private static String formatHeadline(FileSetStatusView fileSet) {
+    String name = fileSet.name() + ", " + fileSet.path() + ": ";
+    if (!fileSet.hasCurrentVersion()) {
       return name
           + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
-          + set.name();
+          + fileSet.name();
     }
     return name
-        + (set.isEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
+        + (fileSet.isEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
         + ", version "
-        + formatVersion(set.currentVersion());
+        + formatVersion(fileSet.currentVersion());
   }
 
   private static String formatVersion(FileSetVersionView version) {
@@ -75,7 +75,7 @@ public final class FileSetText {
         + (note.isEmpty() ? "" : " (" + note + ")");
   }
 
-  private static TextGrid memberTable(FileSetStatusView set, Instant now) {
+  private static TextGrid memberTable(FileSetStatusView fileSet, Instant now) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 20),
@@ -83,7 +83,7 @@ public final class FileSetText {
             TextGrid.rightAlignedColumn("VERSION", 12),
             TextGrid.leftAlignedColumn("DIGEST", 12),
             TextGrid.leftAlignedColumn("LAST SCAN", 12));
-    for (MemberFileSetView member : set.members()) {
+    for (MemberFileSetView member : fileSet.members()) {
       boolean reachable = member.reachable();
       grid.addRow(
           member.name(),
@@ -175,8 +175,8 @@ public final class FileSetText {
     return rows == 0 ? "No stored version of the file set was found.\n" : out.toString();
   }
 
-  private static String formatOutcome(FileSetVersionView version, long current) {
-    if (version.number() == current) {
+  private static String formatOutcome(FileSetVersionView version, long currentVersionNumber) {
+    if (version.number() == currentVersionNumber) {
       return "LIVE";
     }
     return switch (version.state()) {

@@ -14,12 +14,16 @@ import java.util.Map;
  * daemon restart, gives a rate of zero.
  *
  * @param interval the time between the samples
- * @param entries Raft log entries applied per second
- * @param changes record changes per second
- * @param events local events per second, keyed by record kind and farm or table name
+ * @param logEntriesPerSecond Raft log entries applied per second
+ * @param recordChangesPerSecond record changes per second
+ * @param eventsPerSecondByFarmOrTable local events per second, keyed by record kind and farm or
+ *     table name
  */
 public record ReplicationRates(
-    Duration interval, double entries, double changes, Map<String, Double> events) {
+    Duration interval,
+    double logEntriesPerSecond,
+    double recordChangesPerSecond,
+    Map<String, Double> eventsPerSecondByFarmOrTable) {
   public static ReplicationRates computeFromSamples(TopResponse before, TopResponse after) {
     Duration interval = Duration.between(Instant.parse(before.time()), Instant.parse(after.time()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
@@ -45,12 +49,12 @@ public record ReplicationRates(
    * Returns a label such as "http shop" from any JSON object with the fields {@code kind} and
    * {@code scope}.
    */
-  public static String kindAndScopeLabel(ScopeView feed) {
-    return feed.kind() + " " + feed.scope();
+  public static String kindAndScopeLabel(ScopeView scopeView) {
+    return scopeView.kind() + " " + scopeView.scope();
   }
 
   public double totalEventsPerSecond() {
-    return events.values().stream().mapToDouble(Double::doubleValue).sum();
+    return eventsPerSecondByFarmOrTable.values().stream().mapToDouble(Double::doubleValue).sum();
   }
 
   private static double increasePerSecond(long before, long after, double seconds) {

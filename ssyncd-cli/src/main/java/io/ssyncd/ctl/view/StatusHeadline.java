@@ -105,7 +105,7 @@ final class StatusHeadline {
     }
     return "The leader "
         + name
-        + switch (problem.impact()) {
+        + switch (problem.failoverImpact()) {
           case "delay" -> " is still catching up.";
           case "outage" -> " is not ready to serve clients, so their requests may fail.";
           case "not-replicated" -> " serves clients, but does not replicate all changes.";

@@ -106,9 +106,9 @@ public final class StatusText {
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
-    if (keepalived.hasTrackValue()) {
+    if (keepalived.hasTrackFileValue()) {
       appendLabeledLine(
-          "Track   ", keepalived.trackValue() + ": " + keepalived.reasonForTrackFileValue());
+          "Track   ", keepalived.trackFileValue() + ": " + keepalived.reasonForTrackFileValue());
     }
   }
 
@@ -167,7 +167,7 @@ public final class StatusText {
    * VIP off that host. In that case, the text gives ssyncd's reason and reports no error.
    */
   private static String describeKeepalivedFault(KeepalivedStatus keepalived) {
-    if (keepalived.trackValue() <= TRACK_FAULT) {
+    if (keepalived.trackFileValue() <= TRACK_FAULT) {
       return "; ssyncd keeps the VIP off this host: " + keepalived.reasonForTrackFileValue();
     }
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {

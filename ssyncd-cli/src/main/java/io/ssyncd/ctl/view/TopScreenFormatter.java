@@ -82,9 +82,9 @@ public final class TopScreenFormatter {
     appendLine("Quorum " + StatusSummary.describeQuorum(top));
     appendLine(
         "Per second: "
-            + ReplicationRates.formatRate(rates.entries())
+            + ReplicationRates.formatRate(rates.logEntriesPerSecond())
             + " log entries, "
-            + ReplicationRates.formatRate(rates.changes())
+            + ReplicationRates.formatRate(rates.recordChangesPerSecond())
             + " record changes, "
             + ReplicationRates.formatRate(rates.totalEventsPerSecond())
             + " local events");
@@ -177,7 +177,7 @@ public final class TopScreenFormatter {
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
-  private void appendFarmAndTableList(List<FarmOrTableRow> feeds, int maxRows) {
+  private void appendFarmAndTableList(List<FarmOrTableRow> rows, int maxRows) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 40),
@@ -185,7 +185,7 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("LINK", 6),
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
-    for (FarmOrTableRow row : feeds.subList(0, Math.min(maxRows, feeds.size()))) {
+    for (FarmOrTableRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
       SourceView feed = row.source();
       boolean hasSourceStatus = feed.hasConnectionStatus();
       grid.addRow(
@@ -199,11 +199,13 @@ public final class TopScreenFormatter {
                   : feed.isReplicationStarted() ? "no" : "stopped",
           hasSourceStatus
               ? ReplicationRates.formatRate(
-                  rates.events().getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
+                  rates
+                      .eventsPerSecondByFarmOrTable()
+                      .getOrDefault(ReplicationRates.kindAndScopeLabel(feed), 0.0))
               : "");
     }
     out.append(grid);
-    appendOmittedRowCount(feeds.size() - maxRows);
+    appendOmittedRowCount(rows.size() - maxRows);
   }
 
   private void appendBackendTable(int maxRows) {

@@ -37,7 +37,7 @@ final class AddressCheck {
 
   List<Warning> warnings() {
     boolean spansHosts =
-        resolved.values().stream().anyMatch(AddressCheck::suggestsMultiHostCluster);
+        resolved.values().stream().anyMatch(AddressCheck::dnsResultImpliesMultiHostCluster);
     List<Warning> all = new ArrayList<>();
     log.members()
         .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
@@ -48,7 +48,7 @@ final class AddressCheck {
    * Returns whether a member's resolved address indicates that the cluster spans several hosts.
    * Returns false for a loopback address, the wildcard address or a DNS lookup that timed out.
    */
-  private static boolean suggestsMultiHostCluster(HostLookup.Result result) {
+  private static boolean dnsResultImpliesMultiHostCluster(HostLookup.Result result) {
     return result
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())

@@ -10,12 +10,12 @@ import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.daemon.control.cluster.DrainHandler;
-import io.ssyncd.daemon.control.cluster.LeaderAwaitingHandler;
+import io.ssyncd.daemon.control.cluster.LeadershipSwitchHandler;
 import io.ssyncd.daemon.control.cluster.MaintenanceHandler;
 import io.ssyncd.daemon.control.cluster.MembershipHandlers;
 import io.ssyncd.daemon.control.cluster.PingHandler;
 import io.ssyncd.daemon.control.cluster.QuitHandler;
-import io.ssyncd.daemon.control.cluster.SwitchHandler;
+import io.ssyncd.daemon.control.cluster.WaitForLeaderHandler;
 import io.ssyncd.daemon.control.records.ClearHandler;
 import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.PairModeWriteHandler;
@@ -84,7 +84,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(Map.of("digest", new DigestHandler(node)));
     register(Map.of("diff", new RecordDiffHandler(node)));
     register(new SnapshotHandlers(node).handlersByName());
-    register(Map.of("switch", new SwitchHandler(node, extraHandoverTime)));
+    register(Map.of("switch", new LeadershipSwitchHandler(node, extraHandoverTime)));
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     register(Map.of("top", new TopHandler(node)));
     register(Map.of("drain", new DrainHandler(node, extraHandoverTime, quit)));
@@ -102,7 +102,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     dispatcher.byName.put("write", new PairModeWriteHandler(node));
     for (String name : Set.of("mode", "show", "count")) {
       dispatcher.byName.computeIfPresent(
-          name, (same, handler) -> new LeaderAwaitingHandler(node, handler));
+          name, (same, handler) -> new WaitForLeaderHandler(node, handler));
     }
     return dispatcher;
   }
@@ -112,8 +112,8 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    *
    * @throws IllegalStateException if a name is already registered
    */
-  public void register(Map<String, ControlHandler> more) {
-    more.forEach(
+  public void register(Map<String, ControlHandler> handlersByCommand) {
+    handlersByCommand.forEach(
         (name, handler) -> {
           if (byName.putIfAbsent(name, handler) != null) {
             throw new IllegalStateException("duplicate control command: " + name);

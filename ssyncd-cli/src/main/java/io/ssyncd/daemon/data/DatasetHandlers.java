@@ -98,7 +98,8 @@ final class DatasetHandlers {
   private void handleUpdateLocalReplica(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(() -> DatasetJson.snapshotResultDocument(set, sets.pull(set)), reply);
+    runCommandAndReply(
+        () -> DatasetJson.snapshotResultDocument(set, sets.updateLocalReplica(set)), reply);
   }
 
   private void handleDropPreservedCopy(ObjectNode request, ControlResponse reply)

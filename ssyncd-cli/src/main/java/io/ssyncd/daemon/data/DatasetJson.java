@@ -61,7 +61,11 @@ final class DatasetJson {
         .put("reachable", copy.reachable())
         .put("state", copy.state().name().toLowerCase(Locale.ROOT))
         .put("holds", copy.generation() == null ? null : copy.generation().toString())
-        .put("ageSeconds", copy.age() == null ? null : Long.valueOf(copy.age().toSeconds()))
+        .put(
+            "ageSeconds",
+            copy.timeSinceInSync() == null
+                ? null
+                : Long.valueOf(copy.timeSinceInSync().toSeconds()))
         .put("bytesBehind", copy.bytesBehind());
   }
 

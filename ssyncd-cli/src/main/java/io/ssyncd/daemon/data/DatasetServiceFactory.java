@@ -5,7 +5,7 @@ import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDrivers;
 import io.ssyncd.node.ClusterService;
@@ -22,18 +22,19 @@ public final class DatasetServiceFactory {
    *
    * @param hooks runs the operator's hook programs, which start and stop the applications that
    *     write to the datasets
-   * @param node a callback that registers the datasets' replicated state machine with the member
+   * @param registerService a callback that registers the datasets' replicated state machine with
+   *     the member
    */
   public static OptionalService create(
-      Settings settings, HookRunner hooks, Consumer<ClusterService> node) {
+      Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {
     DataConfig config = settings.data().orElseThrow();
     DatasetClusterService data =
         new DatasetClusterService(
             config,
             settings.node().log(),
             DatasetDrivers::create,
-            new HookControlledApplications(hooks));
-    node.accept(data);
+            new HookBasedApplicationControl(hooks));
+    registerService.accept(data);
     return new DatasetDaemonIntegration(data, !config.sets().isEmpty());
   }
 
@@ -58,9 +59,10 @@ public final class DatasetServiceFactory {
     return all;
   }
 
-  private record HookControlledApplications(HookRunner hooks) implements DatasetApplications {
+  private record HookBasedApplicationControl(HookRunner hooks)
+      implements DatasetApplicationControl {
     @Override
-    public boolean haveStopped() {
+    public boolean haveApplicationsStopped() {
       return hooks.isFollowerWithNoPendingHooks();
     }
 

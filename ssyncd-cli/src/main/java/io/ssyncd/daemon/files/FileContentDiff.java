@@ -76,10 +76,11 @@ final class FileContentDiff {
     }
   }
 
-  private void addLineDiff(ObjectNode file, @Nullable TreeEntry old, @Nullable TreeEntry now) {
+  private void addLineDiff(
+      ObjectNode file, @Nullable TreeEntry oldEntry, @Nullable TreeEntry newEntry) {
     try {
-      String one = decodeText(old == null ? new byte[0] : readFromContentStore(old));
-      String other = decodeText(now == null ? new byte[0] : readLocalFileContents(now));
+      String one = decodeText(oldEntry == null ? new byte[0] : readFromContentStore(oldEntry));
+      String other = decodeText(newEntry == null ? new byte[0] : readLocalFileContents(newEntry));
       ArrayNode list = file.putArray("lines");
       for (String line : LineDiff.diff(one, other)) {
         list.add(line);
@@ -141,9 +142,9 @@ final class FileContentDiff {
     return file == null ? 0 : file.size();
   }
 
-  private boolean isUnreadableByClient(@Nullable TreeEntry file, FileReadPermissions of) {
+  private boolean isUnreadableByClient(@Nullable TreeEntry file, FileReadPermissions permissions) {
     return file != null
         && requiredReadBits != 0
-        && (of.effectiveReadBits(file) & requiredReadBits) == 0;
+        && (permissions.effectiveGroupAndOtherReadBits(file) & requiredReadBits) == 0;
   }
 }

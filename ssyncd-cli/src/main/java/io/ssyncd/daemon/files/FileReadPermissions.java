@@ -33,14 +33,14 @@ final class FileReadPermissions {
    * @param root the file set's directory on this host
    */
   FileReadPermissions(Path root, Manifest tree) {
-    readBitsByDirectory.put("", readBitsAllowedByAncestors(root));
+    readBitsByDirectory.put("", computeReadMaskOfAncestorDirectories(root));
     for (TreeEntry entry : tree.entries()) {
       if (entry.type() == TreeEntry.Type.DIRECTORY) {
         // A file is readable only by users who have execute (x) permission on its directory. Shift
         // the directory's x bits left into the positions of the read (r) bits, so that the result
         // can be ANDed with a file's mode.
         int searchBits = (entry.mode() << 2) & (GROUP | OTHERS);
-        readBitsByDirectory.put(entry.path(), readBitsAllowedByParentDirectory(entry) & searchBits);
+        readBitsByDirectory.put(entry.path(), readMaskOfParentDirectory(entry) & searchBits);
       }
     }
   }
@@ -49,8 +49,8 @@ final class FileReadPermissions {
    * Returns who besides the owner can read the file, as a mask of {@link #GROUP} and {@link
    * #OTHERS}. The result takes the permissions of the file's parent directories into account.
    */
-  int effectiveReadBits(TreeEntry file) {
-    return file.mode() & readBitsAllowedByParentDirectory(file);
+  int effectiveGroupAndOtherReadBits(TreeEntry file) {
+    return file.mode() & readMaskOfParentDirectory(file);
   }
 
   /**
@@ -59,12 +59,12 @@ final class FileReadPermissions {
    * been processed yet. That is unusual, because a file list names each directory before its
    * contents.
    */
-  private int readBitsAllowedByParentDirectory(TreeEntry entry) {
+  private int readMaskOfParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');
     return readBitsByDirectory.getOrDefault(slash < 0 ? "" : entry.path().substring(0, slash), 0);
   }
 
-  private static int readBitsAllowedByAncestors(Path root) {
+  private static int computeReadMaskOfAncestorDirectories(Path root) {
     int readBits = GROUP | OTHERS;
     try {
       for (Path at = root.toRealPath(); at != null; at = at.getParent()) {

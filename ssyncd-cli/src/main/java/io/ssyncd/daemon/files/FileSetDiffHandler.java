@@ -57,8 +57,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
           name,
           access.user());
     }
-    String baseline =
-        chooseVersionOrMemberToCompareWith(request.path("of").asText(""), set.current());
+    String baseline = chooseDiffBaseline(request.path("of").asText(""), set.current());
     Manifest before = baseline.isEmpty() ? Manifest.EMPTY : readManifest(name, baseline, reply);
     Manifest live = readManifest(name, "", reply);
     int readers =
@@ -101,8 +100,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
    * Returns the version number or member name to compare the local files with. The default is the
    * current version's number, or an empty string if no version has been published.
    */
-  private static String chooseVersionOrMemberToCompareWith(
-      String requested, @Nullable FileSetVersion current) {
+  private static String chooseDiffBaseline(String requested, @Nullable FileSetVersion current) {
     return !requested.isEmpty() || current == null ? requested : Long.toString(current.number());
   }
 

@@ -140,16 +140,16 @@ final class FileSetPublishHandlers {
   /** Waits for the publication to finish, and sends the outcome to the client. */
   private static void awaitPublicationAndReply(
       FileSets sets,
-      FileSetStatus before,
+      FileSetStatus statusBeforePublication,
       CompletableFuture<FileSetVersion> publication,
       boolean dryRun,
       ControlResponse reply)
       throws IOException, InterruptedException, RefusedException, LogUnavailableException {
-    String name = before.set().name();
+    String name = statusBeforePublication.set().name();
     FileSetVersion outcome =
         FileSetOperationWaiter.await(
             publication, () -> FileSetOperationWaiter.describeProgress(sets, name), reply);
-    String result = publicationResultName(before.current(), outcome, dryRun);
+    String result = publicationResultName(statusBeforePublication.current(), outcome, dryRun);
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,

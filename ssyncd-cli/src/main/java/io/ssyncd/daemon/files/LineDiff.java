@@ -63,36 +63,37 @@ final class LineDiff {
    * Compares the lines between the common prefix and the common suffix, using their longest common
    * subsequence.
    */
-  private void diffByLongestCommonSubsequence(List<String> old, List<String> now) {
+  private void diffByLongestCommonSubsequence(List<String> oldLines, List<String> newLines) {
     int i = 0;
     int k = 0;
-    if ((long) (old.size() + 1) * (now.size() + 1) <= MAX_LCS_CELLS) {
-      int[][] common = longestCommonSubsequenceLengths(old, now);
-      while (i < old.size() && k < now.size()) {
-        if (old.get(i).equals(now.get(k))) {
-          addDiffLine(' ', old.get(i++));
+    if ((long) (oldLines.size() + 1) * (newLines.size() + 1) <= MAX_LCS_CELLS) {
+      int[][] common = longestCommonSubsequenceLengths(oldLines, newLines);
+      while (i < oldLines.size() && k < newLines.size()) {
+        if (oldLines.get(i).equals(newLines.get(k))) {
+          addDiffLine(' ', oldLines.get(i++));
           k++;
         } else if (common[i + 1][k] >= common[i][k + 1]) {
-          addDiffLine('-', old.get(i++));
+          addDiffLine('-', oldLines.get(i++));
         } else {
-          addDiffLine('+', now.get(k++));
+          addDiffLine('+', newLines.get(k++));
         }
       }
     }
-    old.subList(i, old.size()).forEach(line -> addDiffLine('-', line));
-    now.subList(k, now.size()).forEach(line -> addDiffLine('+', line));
+    oldLines.subList(i, oldLines.size()).forEach(line -> addDiffLine('-', line));
+    newLines.subList(k, newLines.size()).forEach(line -> addDiffLine('+', line));
   }
 
   /**
    * Returns a table whose cell [i][k] is the length of the longest common subsequence of the
    * suffixes that start at i and k.
    */
-  private static int[][] longestCommonSubsequenceLengths(List<String> old, List<String> now) {
-    int[][] common = new int[old.size() + 1][now.size() + 1];
-    for (int i = old.size() - 1; i >= 0; i--) {
-      for (int k = now.size() - 1; k >= 0; k--) {
+  private static int[][] longestCommonSubsequenceLengths(
+      List<String> oldLines, List<String> newLines) {
+    int[][] common = new int[oldLines.size() + 1][newLines.size() + 1];
+    for (int i = oldLines.size() - 1; i >= 0; i--) {
+      for (int k = newLines.size() - 1; k >= 0; k--) {
         common[i][k] =
-            old.get(i).equals(now.get(k))
+            oldLines.get(i).equals(newLines.get(k))
                 ? common[i + 1][k + 1] + 1
                 : Math.max(common[i + 1][k], common[i][k + 1]);
       }

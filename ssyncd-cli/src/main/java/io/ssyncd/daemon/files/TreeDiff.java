@@ -46,9 +46,12 @@ final class TreeDiff {
     }
 
     private static void addIfDifferent(
-        List<String> to, String name, @Nullable Object before, @Nullable Object after) {
+        List<String> changedAttributes,
+        String name,
+        @Nullable Object before,
+        @Nullable Object after) {
       if (!Objects.equals(before, after)) {
-        to.add(name);
+        changedAttributes.add(name);
       }
     }
   }

@@ -208,12 +208,12 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     }
   }
 
-  private ProgramRun.End runHook(QueuedHook next) throws InterruptedException {
+  private ProgramRun.End runHook(QueuedHook hook) throws InterruptedException {
     try {
-      return new ProgramRun(next.command(), next.variables(), config.timeout()).run();
+      return new ProgramRun(hook.command(), hook.variables(), config.timeout()).run();
     } catch (RuntimeException e) {
       // Catch the exception so that the remaining hooks still run.
-      log.error("Hook {} failed because of an internal error.", next.event().configKey(), e);
+      log.error("Hook {} failed because of an internal error.", hook.event().configKey(), e);
       return new ProgramRun.End(
           ProgramRun.Result.FAILED, "an internal error occurred; see the daemon's log", List.of());
     }
@@ -239,25 +239,27 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     }
   }
 
-  private void recordResult(QueuedHook run, ProgramRun.End end) {
+  private void recordResult(QueuedHook run, ProgramRun.End outcome) {
     String name = run.event().configKey();
-    boolean succeeded = end.result() == ProgramRun.Result.OK;
-    end.output()
+    boolean succeeded = outcome.result() == ProgramRun.Result.OK;
+    outcome
+        .output()
         .forEach(line -> log.info("Output of hook {}: {}", name, Redaction.markPrivate(line)));
     if (succeeded) {
       log.info("Hook {} completed for event {}.", name, run.variables().get("EVENT"));
     } else {
-      log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), end.text());
+      log.warn("Hook {} ({}) failed: {}", name, run.command().get(0), outcome.text());
     }
     lock.lock();
     try {
       running = false;
-      incrementCounter(run.event(), end.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
+      incrementCounter(
+          run.event(), outcome.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
       if (succeeded) {
         failures.remove(run.event());
       } else if (config.commands().containsKey(run.event())) {
         failures.put(
-            run.event(), "hooks." + name + " (" + run.command().get(0) + "): " + end.text());
+            run.event(), "hooks." + name + " (" + run.command().get(0) + "): " + outcome.text());
       }
     } finally {
       lock.unlock();

@@ -141,7 +141,7 @@ public final class ImportHandler implements ControlHandler {
   private ImportReport runAndReleasePermit(ImportRun run, ControlResponse reply)
       throws IOException, InterruptedException, ImportOverException, MasterAbsentException {
     try {
-      return run.run(new ClientProgress(reply));
+      return run.run(new ClientProgressReporter(reply));
     } finally {
       last = run.report();
       running = null;
@@ -152,7 +152,7 @@ public final class ImportHandler implements ControlHandler {
   /**
    * Sends import progress to the client, and checks whether the client has cancelled the import.
    */
-  private record ClientProgress(ControlResponse reply) implements ImportRun.Progress {
+  private record ClientProgressReporter(ControlResponse reply) implements ImportRun.Progress {
     @Override
     public void at(ImportReport report) throws IOException {
       reply.sendItem(ImportJson.toJson(report));

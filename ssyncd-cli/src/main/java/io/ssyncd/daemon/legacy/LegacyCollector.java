@@ -34,7 +34,7 @@ public final class LegacyCollector implements MultiCollector {
   public MetricSnapshots collect() {
     MetricSnapshots.Builder all = MetricSnapshots.builder();
     imports.get().ifPresent(report -> addImportMetrics(report, all));
-    backups.get().ifPresent(stats -> addBackupMetrics(stats, all));
+    backups.get().ifPresent(stats -> addLegacyBackupServerMetrics(stats, all));
     return all.build();
   }
 
@@ -59,19 +59,20 @@ public final class LegacyCollector implements MultiCollector {
             report.connected() ? 1 : 0));
   }
 
-  private static void addBackupMetrics(BackupFigures stats, MetricSnapshots.Builder to) {
+  private static void addLegacyBackupServerMetrics(
+      BackupFigures stats, MetricSnapshots.Builder to) {
     to.metricSnapshot(
         newCounterBuilder("ssyncd_old_backup_frames", "Messages sent to legacy backups.")
             .dataPoint(CounterDataPointSnapshot.builder().value(stats.frames()).build())
             .build());
     to.metricSnapshot(
-        counterByReason(
+        buildCounterLabelledByReason(
             "ssyncd_old_backup_not_sent",
             "Changes not sent to legacy (C++ ssyncd) backups because their protocol cannot"
                 + " represent them, by reason.",
             stats.notSent()));
     to.metricSnapshot(
-        counterByReason(
+        buildCounterLabelledByReason(
             "ssyncd_old_backup_dropped",
             "Connections from legacy backups that were closed or refused, by reason.",
             stats.dropped()));
@@ -102,7 +103,7 @@ public final class LegacyCollector implements MultiCollector {
         .build();
   }
 
-  private static CounterSnapshot counterByReason(
+  private static CounterSnapshot buildCounterLabelledByReason(
       String name, String help, Map<String, Long> counts) {
     CounterSnapshot.Builder counter = newCounterBuilder(name, help);
     counts.forEach(

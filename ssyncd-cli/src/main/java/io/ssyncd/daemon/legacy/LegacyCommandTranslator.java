@@ -157,15 +157,15 @@ public final class LegacyCommandTranslator {
     }
   }
 
-  private String runTableCommandAndFormatResult(ObjectNode request, String done, String failed)
-      throws IOException {
+  private String runTableCommandAndFormatResult(
+      ObjectNode request, String successVerb, String failureVerb) throws IOException {
     CapturedReply reply = dispatchAndCaptureReply(request, item -> {});
     if (reply.isSuccess()) {
-      return "table " + done + " correclty";
+      return "table " + successVerb + " correclty";
     }
     boolean unknown =
         reply.exitCode() == ExitCode.REFUSED && reply.result().path("scopes").isEmpty();
-    return unknown ? "table doesn't exist" : "error " + failed + " table";
+    return unknown ? "table doesn't exist" : "error " + failureVerb + " table";
   }
 
   private static ObjectNode newRequest(String verb) {
@@ -184,9 +184,9 @@ public final class LegacyCommandTranslator {
     return scope == null ? request : request.put("scope", scope);
   }
 
-  private CapturedReply dispatchAndCaptureReply(ObjectNode request, Consumer<JsonNode> items)
+  private CapturedReply dispatchAndCaptureReply(ObjectNode request, Consumer<JsonNode> itemConsumer)
       throws IOException {
-    CapturedReply reply = new CapturedReply(items);
+    CapturedReply reply = new CapturedReply(itemConsumer);
     dispatcher.dispatch(request, reply);
     return reply;
   }

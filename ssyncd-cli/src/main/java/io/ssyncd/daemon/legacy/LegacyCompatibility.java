@@ -71,15 +71,15 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
    * C++ ssyncd.
    */
   public LegacyCollector createMetricsCollector() {
-    return new LegacyCollector(imports::latestReport, this::backupStats);
+    return new LegacyCollector(imports::latestReport, this::legacyBackupServerStats);
   }
 
   /**
    * Sets the dispatcher that executes requests from the legacy C++ ssyncdctl. Must be called before
    * {@link #start}.
    */
-  public void setRequestHandler(ControlRequestDispatcher requests) {
-    requestHandler = requests;
+  public void setRequestHandler(ControlRequestDispatcher dispatcher) {
+    requestHandler = dispatcher;
   }
 
   /**
@@ -96,8 +96,8 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
                     new BackupListener(
                         new BackupListenerConfig(at, wanted.allow()),
                         node.table(),
-                        new AppliedChangeSubscriptions(),
-                        createJiffiesConverter(),
+                        new AppliedEntryListenerRegistry(),
+                        createTimestampToJiffiesConverter(),
                         node.known(),
                         () -> isCaughtUpLeader(state)));
     wanted
@@ -121,7 +121,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
         || state == NodeState.INGESTING;
   }
 
-  private final class AppliedChangeSubscriptions implements BackupListener.Changes {
+  private final class AppliedEntryListenerRegistry implements BackupListener.Changes {
     @Override
     public void onApplied(TableListener listener) {
       node.onApplied(listener);
@@ -133,21 +133,22 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
     }
   }
 
-  private Stamps createJiffiesConverter() {
+  private Stamps createTimestampToJiffiesConverter() {
     KernelTables kernel = new KernelTables(settings.kind(RecentEndpoints.class).config());
-    return entry -> toJiffies(entry, kernel.clock().moment());
+    return entry -> convertTimestampsToJiffies(entry, kernel.clock().moment());
   }
 
-  private static long[] toJiffies(RecentEntry entry, JiffiesMoment moment) {
+  private static long[] convertTimestampsToJiffies(
+      RecentEntry entry, JiffiesMoment clockReference) {
     int count = Math.min(entry.stamps(), PairEncoder.MAX_STAMPS);
     long[] jiffies = new long[count];
     for (int i = 0; i < count; i++) {
-      jiffies[i] = moment.toJiffies(entry.stampMs(entry.stamps() - count + i));
+      jiffies[i] = clockReference.toJiffies(entry.stampMs(entry.stamps() - count + i));
     }
     return jiffies;
   }
 
-  private Optional<BackupFigures> backupStats() {
+  private Optional<BackupFigures> legacyBackupServerStats() {
     return Optional.ofNullable(backups).map(BackupListener::figures);
   }
 
@@ -178,7 +179,7 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return backupStats()
+    return legacyBackupServerStats()
         .map(
             figures ->
                 List.of(

@@ -133,10 +133,10 @@ final class LegacyControlSocket implements AutoCloseable {
         });
   }
 
-  private void acceptConnections(LegacySocketFile from) {
+  private void acceptConnections(LegacySocketFile socketFile) {
     while (true) {
       try {
-        SocketChannel client = from.channel().accept();
+        SocketChannel client = socketFile.channel().accept();
         if (lastActivityNanos.size() >= MAX_CONNECTIONS) {
           refused.incrementAndGet();
           closeClient(client);

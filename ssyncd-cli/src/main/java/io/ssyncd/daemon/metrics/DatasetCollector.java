@@ -48,9 +48,9 @@ public final class DatasetCollector implements MultiCollector {
   private static Stream<Point> replicaAgeSamples(DatasetStatus set) {
     Stream.Builder<Point> ages = Stream.builder();
     for (DatasetStatus.Replica copy : set.replicas()) {
-      if (copy.age() != null) {
+      if (copy.timeSinceInSync() != null) {
         Labels labels = Labels.of("set", set.name(), "member", copy.member());
-        ages.add(new Point(copy.age().toMillis() / 1e3, labels));
+        ages.add(new Point(copy.timeSinceInSync().toMillis() / 1e3, labels));
       }
     }
     return ages.build();

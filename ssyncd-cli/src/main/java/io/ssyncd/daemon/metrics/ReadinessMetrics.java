@@ -13,7 +13,7 @@ final class ReadinessMetrics {
 
   private ReadinessMetrics() {}
 
-  static void addToScrape(NodeStatus status, MetricsBuilder all) {
+  static void addToScrape(NodeStatus status, MetricsBuilder builder) {
     List<Point> members = new ArrayList<>();
     List<Point> subjects = new ArrayList<>();
     List<Point> backlogs = new ArrayList<>();
@@ -34,21 +34,21 @@ final class ReadinessMetrics {
                 });
       }
     }
-    all.gauge(
+    builder.gauge(
         "ssyncd_member_ready",
         "1 if the member is reachable and ready for a failover.",
         members.stream());
-    all.gauge(
+    builder.gauge(
         "ssyncd_subject_ready",
         "1 if the member is ready to take over an item, such as a farm, file set or dataset. The"
             + " label 'subject' names the item.",
         subjects.stream());
-    all.gauge(
+    builder.gauge(
         "ssyncd_subject_backlog_records",
         "Number of records that the member would have to write to Pound or the kernel at a"
             + " failover. A backlog that takes less than a second to write is reported as 0.",
         backlogs.stream());
-    all.gauge(
+    builder.gauge(
         "ssyncd_subject_backlog_seconds",
         "Estimated time that the member needs to write its backlog of records at a failover.",
         estimates.stream());

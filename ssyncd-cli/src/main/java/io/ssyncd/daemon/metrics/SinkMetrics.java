@@ -18,12 +18,12 @@ final class SinkMetrics {
 
   private SinkMetrics() {}
 
-  static void addToScrape(NodeStatus now, MetricsBuilder all) {
-    all.gauge(
+  static void addToScrape(NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
         "ssyncd_sink_state",
         "Status of this member's writes of replicated records to Pound or the kernel. The series"
             + " for the current state is 1; the others are 0.",
-        now.feeds().stream()
+        status.feeds().stream()
             .flatMap(
                 feed ->
                     STATES.stream()
@@ -33,32 +33,32 @@ final class SinkMetrics {
                                     feed.sink().state().equals(state) ? 1 : 0,
                                     MetricsBuilder.labelsForFeed(feed.feed())
                                         .add("state", state)))));
-    all.gauge(
+    builder.gauge(
         "ssyncd_sink_state_since_timestamp_seconds",
         "Unix time at which ssyncd_sink_state last changed.",
-        now.feeds().stream()
+        status.feeds().stream()
             .map(feed -> new Point(feed.sink().since().toEpochMilli() / 1e3, feed.feed())));
-    all.gauge(
+    builder.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
         "Unix time of the last write to Pound or the kernel.",
-        now.feeds().stream().flatMap(SinkMetrics::lastWriteTimeSample));
-    all.gauge(
+        status.feeds().stream().flatMap(SinkMetrics::lastWriteTimeSample));
+    builder.gauge(
         "ssyncd_sink_last_write_records",
         "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
-        now.feeds().stream().flatMap(SinkMetrics::recordsByWriteResultSamples));
-    all.gauge(
+        status.feeds().stream().flatMap(SinkMetrics::recordsByWriteResultSamples));
+    builder.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
             + " records is harmless.",
-        now.feeds().stream().flatMap(SinkMetrics::skippedRecordsByReasonSamples));
-    all.counter(
+        status.feeds().stream().flatMap(SinkMetrics::skippedRecordsByReasonSamples));
+    builder.counter(
         "ssyncd_sink_writes",
         "Completed writes to Pound or the kernel.",
-        now.feeds().stream().map(feed -> new Point(feed.sink().writes(), feed.feed())));
-    all.counter(
+        status.feeds().stream().map(feed -> new Point(feed.sink().writes(), feed.feed())));
+    builder.counter(
         "ssyncd_sink_write_failures",
         "Failed writes to Pound or the kernel.",
-        now.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
+        status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 
   private static Stream<Point> lastWriteTimeSample(FeedStatus feed) {

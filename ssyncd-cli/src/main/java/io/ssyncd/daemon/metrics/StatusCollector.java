@@ -104,9 +104,9 @@ final class StatusCollector implements MultiCollector {
     addVipMetrics(now.address(), all);
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
-    addFeedMetrics(now, all);
-    addExcludedRecordsMetric(now, all);
-    EndpointSpecificMetrics.addAllToScrape(now.feeds(), all);
+    addPoundAndKernelSourceMetrics(now, all);
+    addMetricForUnreplicatedExistingRecords(now, all);
+    RecordKindSpecificMetrics.addAllToScrape(now.feeds(), all);
     SinkMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
     return all.build();
@@ -120,96 +120,98 @@ final class StatusCollector implements MultiCollector {
         "subject", Objects.requireNonNullElse(WarningField.SUBJECT.valueIn(warning), ""));
   }
 
-  private static void addVipMetrics(NodeStatus.AddressStatus now, MetricsBuilder all) {
-    if (now.track() != null) {
-      all.gauge(
+  private static void addVipMetrics(NodeStatus.AddressStatus vipStatus, MetricsBuilder builder) {
+    if (vipStatus.track() != null) {
+      builder.gauge(
           "ssyncd_track",
           "Value that this member wrote to keepalived's track file.",
-          valueOrNaN(now.track()));
+          valueOrNaN(vipStatus.track()));
     }
-    all.gauge("ssyncd_vip_here", "1 if this host holds the VIP.", oneIfEqual(now.vip(), "here"));
-    all.counter(
+    builder.gauge(
+        "ssyncd_vip_here", "1 if this host holds the VIP.", oneIfEqual(vipStatus.vip(), "here"));
+    builder.counter(
         "ssyncd_vip_moves",
         "Times that this host gained or lost the VIP.",
-        Stream.of(new Point(now.moves(), Labels.EMPTY)));
-    all.counter(
+        Stream.of(new Point(vipStatus.moves(), Labels.EMPTY)));
+    builder.counter(
         "ssyncd_notify_lines",
         "Lines read from keepalived's notify FIFO, counted separately for valid and invalid lines.",
         Stream.of(
-            new Point(now.lines(), Labels.of("understood", "yes")),
-            new Point(now.malformed(), Labels.of("understood", "no"))));
+            new Point(vipStatus.lines(), Labels.of("understood", "yes")),
+            new Point(vipStatus.malformed(), Labels.of("understood", "no"))));
   }
 
-  private static void addMemberMetrics(NodeStatus now, MetricsBuilder all) {
-    all.gauge(
+  private static void addMemberMetrics(NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
         "ssyncd_member_reachable",
         "1 if the member is reachable.",
-        now.members().stream()
+        status.members().stream()
             .map(m -> new Point(m.reachable() ? 1 : 0, Labels.of("member", m.name()))));
-    all.gauge(
+    builder.gauge(
         "ssyncd_member_lag_entries",
         "Raft log entries by which the member lags behind.",
-        now.members().stream()
+        status.members().stream()
             .filter(m -> m.lagEntries() != null)
             .map(m -> new Point(valueOrNaN(m.lagEntries()), Labels.of("member", m.name()))));
-    all.gauge(
+    builder.gauge(
         "ssyncd_member_clock_offset_seconds",
         "Estimated offset of the member's clock from this host's clock; positive if it is ahead.",
-        now.members().stream()
+        status.members().stream()
             .filter(m -> m.clockOffsetMs() != null)
             .map(
                 m ->
                     new Point(valueOrNaN(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
-    all.gauge(
+    builder.gauge(
         "ssyncd_member_clock_error_seconds",
         "Maximum error of the estimated offset between the member's clock and this host's clock.",
-        now.members().stream()
+        status.members().stream()
             .filter(m -> m.clockErrorMs() != null)
             .map(
                 m -> new Point(valueOrNaN(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
   }
 
-  private static void addFeedMetrics(NodeStatus now, MetricsBuilder all) {
-    all.gauge(
+  private static void addPoundAndKernelSourceMetrics(NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
         "ssyncd_feed_connected",
         "1 if this member can reach the local Pound process, xt_recent tables or nftables maps.",
-        now.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
-    all.gauge(
+        status.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
+    builder.gauge(
         "ssyncd_feed_ingesting",
         "1 if this member reads changes from this local source (a Pound farm, xt_recent or"
             + " nftables) and replicates them to the cluster.",
-        now.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
-    all.counter(
+        status.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
+    builder.counter(
         "ssyncd_feed_events",
         "Changes read from Pound or the kernel.",
-        now.feeds().stream().map(f -> new Point(f.events(), f.feed())));
-    all.counter(
+        status.feeds().stream().map(f -> new Point(f.events(), f.feed())));
+    builder.counter(
         "ssyncd_feed_malformed",
         "Messages from Pound, or rows from the kernel, that could not be parsed.",
-        now.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
+        status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void addExcludedRecordsMetric(NodeStatus now, MetricsBuilder all) {
-    all.gauge(
+  private static void addMetricForUnreplicatedExistingRecords(
+      NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
         "ssyncd_feed_not_adopted",
         "Records that were already in Pound or the kernel when this member became leader, and that"
             + " an adopt setting (such as http.adopt) excludes from replication.",
-        now.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
+        status.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
-  private static void addQueueMetrics(NodeStatus now, MetricsBuilder all) {
-    all.gauge(
+  private static void addQueueMetrics(NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
         "ssyncd_queue_depth",
         "Number of items in each of the daemon's internal queues.",
-        now.queues().stream().map(q -> new Point(q.depth(), Labels.of("queue", q.name()))));
-    all.gauge(
+        status.queues().stream().map(q -> new Point(q.depth(), Labels.of("queue", q.name()))));
+    builder.gauge(
         "ssyncd_queue_bound",
         "Capacity of each of the daemon's internal queues.",
-        now.queues().stream().map(q -> new Point(q.bound(), Labels.of("queue", q.name()))));
-    all.counter(
+        status.queues().stream().map(q -> new Point(q.bound(), Labels.of("queue", q.name()))));
+    builder.counter(
         "ssyncd_queue_overflows",
         "Number of times that each of the daemon's internal queues has overflowed.",
-        now.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
+        status.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 
   private static double valueOrNaN(@org.jspecify.annotations.Nullable Number number) {

@@ -7,8 +7,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.zip.GZIPOutputStream;
 
 /** An HTTP response body, held both uncompressed and gzip-compressed. */
-record HttpResponseBody(String type, byte[] plain, byte[] gzipped) {
-  static HttpResponseBody of(String type, String text) {
+record HttpResponseBody(String contentType, byte[] plain, byte[] gzipped) {
+  static HttpResponseBody of(String contentType, String text) {
     byte[] plain = text.getBytes(StandardCharsets.UTF_8);
     ByteArrayOutputStream gzipped = new ByteArrayOutputStream();
     try (GZIPOutputStream out = new GZIPOutputStream(gzipped)) {
@@ -16,6 +16,6 @@ record HttpResponseBody(String type, byte[] plain, byte[] gzipped) {
     } catch (IOException e) {
       throw new UncheckedIOException(e); // Unreachable, because the stream writes to memory.
     }
-    return new HttpResponseBody(type + "; charset=utf-8", plain, gzipped.toByteArray());
+    return new HttpResponseBody(contentType + "; charset=utf-8", plain, gzipped.toByteArray());
   }
 }

@@ -134,7 +134,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     boolean useGzip = acceptEncoding != null && acceptEncoding.contains("gzip");
     byte[] bytes = useGzip ? body.gzipped() : body.plain();
     Headers headers = exchange.getResponseHeaders();
-    headers.set("Content-Type", body.type());
+    headers.set("Content-Type", body.contentType());
     if (useGzip) {
       headers.set("Content-Encoding", "gzip");
     }

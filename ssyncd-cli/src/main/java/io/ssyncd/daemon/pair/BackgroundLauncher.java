@@ -99,7 +99,7 @@ public final class BackgroundLauncher {
       }
       Optional<JsonNode> response = LocalControlQuery.send(socket, "ping");
       if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
-        return awaitLeadershipIfMasterAndPrintOutput(daemon, response.get(), startupOutput);
+        return finishStartupAndPrintDaemonOutput(daemon, response.get(), startupOutput);
       }
     }
     err.println(
@@ -132,7 +132,7 @@ public final class BackgroundLauncher {
     }
   }
 
-  private int awaitLeadershipIfMasterAndPrintOutput(
+  private int finishStartupAndPrintDaemonOutput(
       Process daemon, JsonNode response, Path startupOutput) throws InterruptedException {
     if (response.hasNonNull("waiting")) {
       err.println(

@@ -21,16 +21,17 @@ final class HostNetwork {
    *
    * @throws IOException if there is currently no route
    */
-  static InetAddress sourceAddressFor(InetAddress other) throws IOException {
+  static InetAddress sourceAddressFor(InetAddress destination) throws IOException {
     try (DatagramSocket probe = new DatagramSocket()) {
-      probe.connect(new InetSocketAddress(other, ANY_PORT));
+      probe.connect(new InetSocketAddress(destination, ANY_PORT));
       InetAddress mine = probe.getLocalAddress();
       if (mine.isAnyLocalAddress()) {
-        throw new IOException("no route to " + other.getHostAddress());
+        throw new IOException("no route to " + destination.getHostAddress());
       }
       return mine;
     } catch (java.io.UncheckedIOException e) {
-      throw new IOException("no route to " + other.getHostAddress() + ": " + e.getMessage(), e);
+      throw new IOException(
+          "no route to " + destination.getHostAddress() + ": " + e.getMessage(), e);
     }
   }
 

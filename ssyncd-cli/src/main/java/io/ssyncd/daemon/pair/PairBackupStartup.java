@@ -37,7 +37,7 @@ final class PairBackupStartup {
    * Returns the settings for a backup that already has data, or empty if the backup must first join
    * the cluster.
    */
-  Optional<Settings> resumeWithExistingData() throws PairStartupException {
+  Optional<Settings> loadSettingsIfAlreadyJoined() throws PairStartupException {
     if (node.identity().isEmpty()) {
       // Save the command-line options in the data directory before joining the cluster. The saved
       // options tell the next start that "ssyncd -M" or "ssyncd -B" created the directory.

@@ -107,7 +107,7 @@ record PairMemberConfig(
         options.bindAddress().or(saved::bind),
         insecure ? Optional.empty() : options.keyFile().or(saved::keyFile).or(() -> defaultKeyFile),
         insecure,
-        options.poundConfigPattern().or(saved::poundConfig),
+        options.poundConfigPathPattern().or(saved::poundConfig),
         options.poundSocketDirectory().or(saved::poundSockets),
         saved.members());
   }

@@ -197,7 +197,7 @@ public final class PairOptions {
     return socket;
   }
 
-  Optional<String> poundConfigPattern() {
+  Optional<String> poundConfigPathPattern() {
     return Optional.ofNullable(poundConfig);
   }
 

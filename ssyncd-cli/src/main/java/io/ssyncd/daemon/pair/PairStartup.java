@@ -53,7 +53,7 @@ public final class PairStartup {
       return Optional.of(PairMasterStartup.prepareNewClusterSettings(node));
     }
     PairBackupStartup start = new PairBackupStartup(node, node.master().get());
-    Optional<Settings> known = start.resumeWithExistingData();
+    Optional<Settings> known = start.loadSettingsIfAlreadyJoined();
     return known.isPresent()
         ? known
         : retryJoinUntilAcceptedOrQuit(options, start, onControlSocketReady);
@@ -98,7 +98,7 @@ public final class PairStartup {
   }
 
   private static Optional<Settings> retryJoinUntilAcceptedOrQuit(
-      PairOptions options, PairBackupStartup start, Runnable onControlSocketReady)
+      PairOptions options, PairBackupStartup backupStartup, Runnable onControlSocketReady)
       throws PairStartupException, InterruptedException {
     CountDownLatch quit = new CountDownLatch(1);
     try (ControlSocket control =
@@ -110,12 +110,12 @@ public final class PairStartup {
                 HostNetwork.defaultMemberName(),
                 null,
                 WarningCatalogue.NOT_A_MEMBER.code(),
-                start::waitReason,
+                backupStartup::waitReason,
                 quit::countDown))) {
       control.start();
       onControlSocketReady.run();
       do {
-        Optional<Settings> settings = start.tryJoin();
+        Optional<Settings> settings = backupStartup.tryJoin();
         if (settings.isPresent()) {
           return settings;
         }

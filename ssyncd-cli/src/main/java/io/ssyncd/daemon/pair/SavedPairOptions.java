@@ -60,8 +60,9 @@ record SavedPairOptions(
   }
 
   /** Returns a copy with the given members. */
-  SavedPairOptions withMembers(SortedMap<String, MemberAddress> now) {
-    return new SavedPairOptions(master, bind, keyFile, insecure, poundConfig, poundSockets, now);
+  SavedPairOptions withMembers(SortedMap<String, MemberAddress> newMembers) {
+    return new SavedPairOptions(
+        master, bind, keyFile, insecure, poundConfig, poundSockets, newMembers);
   }
 
   private static Path file(Path directory) {
@@ -88,7 +89,7 @@ record SavedPairOptions(
                 + " is too large to be the saved options of pair mode. Delete it, and start ssyncd"
                 + " with all options again.");
       }
-      return fromConfig(ConfigSource.resolve(ConfigSource.parse(file), file));
+      return fromConfig(ConfigSource.resolveSubstitutions(ConfigSource.parse(file), file));
     } catch (NoSuchFileException e) {
       return NONE;
     } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {

@@ -157,13 +157,13 @@ final class ClusterSection {
   }
 
   private static void checkAddressesDistinct(
-      ConfigSection named, SortedMap<String, LogConfig.MemberAddress> members) {
+      ConfigSection membersSection, SortedMap<String, LogConfig.MemberAddress> members) {
     Map<String, String> taken = new HashMap<>();
     members.forEach(
         (name, at) -> {
           String other = taken.putIfAbsent(at.text(), name);
           if (other != null) {
-            named
+            membersSection
                 .section(name)
                 .wrong("address", "is " + at.text() + ", which is already the address of " + other);
           }

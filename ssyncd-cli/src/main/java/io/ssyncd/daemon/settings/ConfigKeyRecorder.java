@@ -21,9 +21,9 @@ class ConfigKeyRecorder {
    * A key's type, its default, and whether the key is required. An unknown type or default is an
    * empty string.
    */
-  record KeySpec(String type, String fallback, boolean required) {
-    static KeySpec optionalKey(String type, String fallback) {
-      return new KeySpec(type, fallback, /* required= */ false);
+  record KeySpec(String type, String defaultValue, boolean required) {
+    static KeySpec optionalKey(String type, String defaultValue) {
+      return new KeySpec(type, defaultValue, /* required= */ false);
     }
 
     static KeySpec requiredKey(String type) {
@@ -47,12 +47,12 @@ class ConfigKeyRecorder {
   }
 
   /** Records an optional key with its type and default value. */
-  final void recordRead(String path, String type, String fallback) {
-    recordKey(path, KeySpec.optionalKey(type, fallback));
+  final void recordOptionalKey(String path, String type, String defaultValue) {
+    recordKey(path, KeySpec.optionalKey(type, defaultValue));
   }
 
   /** Records that a key is mandatory. */
-  final void recordRequired(String path) {
+  final void recordRequiredKey(String path) {
     KeySpec before = keys.get(path);
     recordKey(path, KeySpec.requiredKey(before == null ? "" : before.type()));
   }

@@ -145,7 +145,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public String string(String key, String fallback) {
-    keyRecorder.recordRead(pathOf(key), "text", fallback);
+    keyRecorder.recordOptionalKey(pathOf(key), "text", fallback);
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
   }
 
@@ -160,7 +160,7 @@ final class ConfigSection implements KindSettings {
    */
   @Override
   public String required(String key) {
-    keyRecorder.recordRequired(pathOf(key));
+    keyRecorder.recordRequiredKey(pathOf(key));
     if (!has(key)) {
       addProblem(origin, key, "is missing");
       return "";
@@ -182,27 +182,27 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public boolean bool(String key, boolean fallback) {
-    keyRecorder.recordRead(pathOf(key), "true or false", Boolean.toString(fallback));
+    keyRecorder.recordOptionalKey(pathOf(key), "true or false", Boolean.toString(fallback));
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
-    keyRecorder.recordRead(
+    keyRecorder.recordOptionalKey(
         pathOf(key), "number, " + min + " to " + max, Integer.toString(fallback));
     int number = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
-    return valueIfInRangeElseReportError(
+    return checkRangeOrUseFallback(
         key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
 
   /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
   long readSizeInBytes(String key, long fallback, long min, long max) {
-    keyRecorder.recordRead(
+    keyRecorder.recordOptionalKey(
         pathOf(key),
         "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
         SettingsReference.formatSize(fallback));
     long size = readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
-    return valueIfInRangeElseReportError(
+    return checkRangeOrUseFallback(
         key,
         size,
         fallback,
@@ -212,7 +212,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public Duration duration(String key, Duration fallback, Duration min, Duration max) {
-    keyRecorder.recordRead(
+    keyRecorder.recordOptionalKey(
         pathOf(key),
         "duration, "
             + SettingsReference.formatDuration(min)
@@ -222,7 +222,7 @@ final class ConfigSection implements KindSettings {
     Duration time =
         readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
-    return valueIfInRangeElseReportError(
+    return checkRangeOrUseFallback(
         key,
         time,
         fallback,
@@ -233,7 +233,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public Path path(String key, String fallback) {
     String text = reportIfEmpty(key, string(key, fallback));
-    keyRecorder.recordRead(pathOf(key), "path", fallback);
+    keyRecorder.recordOptionalKey(pathOf(key), "path", fallback);
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
@@ -244,7 +244,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public List<String> strings(String key, List<String> fallback) {
-    keyRecorder.recordRead(pathOf(key), "list", String.join(", ", fallback));
+    keyRecorder.recordOptionalKey(pathOf(key), "list", String.join(", ", fallback));
     return readAndRecordEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
   }
 
@@ -266,7 +266,7 @@ final class ConfigSection implements KindSettings {
   @Override
   public <E extends Enum<E>> E word(String key, E fallback, Class<E> type) {
     String text = string(key, fallback.name());
-    keyRecorder.recordRead(
+    keyRecorder.recordOptionalKey(
         pathOf(key),
         SettingsReference.describeEnumValues(type.getEnumConstants()),
         fallback.name().toLowerCase(Locale.ROOT));
@@ -363,12 +363,13 @@ final class ConfigSection implements KindSettings {
     }
   }
 
-  private <T> T valueIfInRangeElseReportError(
-      String key, T value, T fallback, boolean fits, String range) {
-    if (fits) {
+  private <T> T checkRangeOrUseFallback(
+      String key, T value, T fallback, boolean isInRange, String rangeDescription) {
+    if (isInRange) {
       return value;
     }
-    addProblem(originOf(key), key, "must be between " + range + ", not " + string(key, ""));
+    addProblem(
+        originOf(key), key, "must be between " + rangeDescription + ", not " + string(key, ""));
     return fallback;
   }
 
@@ -396,8 +397,8 @@ final class ConfigSection implements KindSettings {
     return path.isEmpty() ? quoted : path + "." + quoted;
   }
 
-  private void addProblem(ConfigOrigin where, String key, String what) {
-    String problem = formatOrigin(where) + ": " + pathOf(key) + " " + what;
+  private void addProblem(ConfigOrigin where, String key, String message) {
+    String problem = formatOrigin(where) + ": " + pathOf(key) + " " + message;
     // Avoid duplicate errors, because a key may be read twice.
     if (!problems.contains(problem)) {
       problems.add(problem);

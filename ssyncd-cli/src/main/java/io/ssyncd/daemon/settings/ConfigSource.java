@@ -72,10 +72,11 @@ public final class ConfigSource {
   }
 
   /** Resolves HOCON substitutions, and rejects keys and values that were not valid UTF-8. */
-  public static Config resolve(Config written, Path file) throws SettingsException {
+  public static Config resolveSubstitutions(Config unresolvedConfig, Path file)
+      throws SettingsException {
     Config config;
     try {
-      config = written.resolve();
+      config = unresolvedConfig.resolve();
     } catch (ConfigException e) {
       throw toSettingsException(file, e);
     }

@@ -120,23 +120,23 @@ final class DataSection {
   }
 
   private static List<Dataset> readDatasets(
-      ConfigSection named, DatasetLocationValidator locationValidator) {
+      ConfigSection datasetsSection, DatasetLocationValidator locationValidator) {
     List<Dataset> sets = new ArrayList<>();
-    for (String name : named.names()) {
+    for (String name : datasetsSection.names()) {
       if (!Dataset.NAME_PATTERN.matcher(name).matches()) {
-        named.wrong(
+        datasetsSection.wrong(
             name,
             "is not a valid dataset name; use up to 48 letters, digits, hyphens and underscores");
         continue;
       }
-      ConfigSection set = named.section(name);
+      ConfigSection set = datasetsSection.section(name);
       Optional<String> zfs = set.string("zfs");
       Optional<String> btrfs = set.string("btrfs");
       String copies = set.required("copies");
       List<String> unreplicated = readUnreplicatedPaths(set);
       set.reportUnknownKeys();
       if (zfs.isPresent() == btrfs.isPresent()) {
-        named.wrong(name, "must set exactly one of zfs = POOL/DATASET and btrfs = /PATH");
+        datasetsSection.wrong(name, "must set exactly one of zfs = POOL/DATASET and btrfs = /PATH");
       } else if (!copies.isEmpty()) {
         Dataset dataset =
             zfs.isPresent()

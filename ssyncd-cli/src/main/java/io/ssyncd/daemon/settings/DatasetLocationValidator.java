@@ -45,12 +45,13 @@ final class DatasetLocationValidator {
   }
 
   private void validateZfsLocations(Dataset set, ConfigSection section) {
-    boolean live = reserveZfsName(section, "zfs", set.live());
+    boolean live = reserveZfsName(section, "zfs", set.liveLocation());
     boolean copies =
-        !zfsCopies.add(set.copies()) || reserveZfsName(section, "copies", set.copies());
+        !zfsCopies.add(set.replicaLocation())
+            || reserveZfsName(section, "copies", set.replicaLocation());
     if (live && copies) {
-      String pool = set.live().substring(0, set.live().indexOf('/'));
-      if (!set.copies().startsWith(pool + "/")) {
+      String pool = set.liveLocation().substring(0, set.liveLocation().indexOf('/'));
+      if (!set.replicaLocation().startsWith(pool + "/")) {
         section.wrong(
             "copies",
             "must be in the pool "
@@ -105,7 +106,7 @@ final class DatasetLocationValidator {
 
   private void reservePath(ConfigSection section, String key) {
     paths
-        .reservePath(section.qualifiedName(key), section.path(key, ""), Map.of())
+        .validateAndReservePath(section.qualifiedName(key), section.path(key, ""), Map.of())
         .ifPresent(why -> section.wrong(key, why));
   }
 }

@@ -67,8 +67,8 @@ final class FilesSection {
     return sets;
   }
 
-  private void reportUnencryptedReplication(ConfigSection files, boolean plainText) {
-    if (plainText) {
+  private void reportUnencryptedReplication(ConfigSection files, boolean plainTextAllowed) {
+    if (plainTextAllowed) {
       warnings.add(
           WarningCatalogue.FILES_PLAIN_TEXT.createWarning(
               "File sets are replicated without encryption. Anyone who can capture that traffic can"
@@ -93,7 +93,7 @@ final class FilesSection {
     List<String> reload = readCommand(set, "reload", heldLocally, programs);
     if (named) {
       pathValidator
-          .reserveFileSetPath(name, path, programs)
+          .validateAndReserveFileSetPath(name, path, programs)
           .ifPresent(why -> set.wrong("path", why));
     }
     String collect = set.string("collect", "auto");
@@ -150,25 +150,31 @@ final class FilesSection {
    * before each run.
    */
   private List<String> readCommand(
-      ConfigSection set, String key, boolean heldLocally, Map<String, Path> programs) {
-    List<String> command = set.stringOrList(key);
-    if (!set.has(key)) {
+      ConfigSection fileSetSection,
+      String key,
+      boolean replicatedOnThisMember,
+      Map<String, Path> programs) {
+    List<String> command = fileSetSection.stringOrList(key);
+    if (!fileSetSection.has(key)) {
       return List.of();
     }
     String program = command.isEmpty() ? "" : command.get(0);
     if (!program.startsWith("/") || program.indexOf('\0') >= 0) {
-      set.wrong(
+      fileSetSection.wrong(
           key, "must be the absolute path of a program, or a list of that path and its arguments");
       return List.of();
     }
     programs.put(key, Path.of(program));
-    if (heldLocally) {
+    if (replicatedOnThisMember) {
       ProgramFile.objection(program)
           .ifPresent(
               why ->
                   warnings.add(
                       WarningCatalogue.FILES_PROGRAM.createWarning(
-                          "The program in " + set.qualifiedName(key) + " cannot be run: " + why)));
+                          "The program in "
+                              + fileSetSection.qualifiedName(key)
+                              + " cannot be run: "
+                              + why)));
     }
     return command;
   }

@@ -20,14 +20,14 @@ import java.util.TreeMap;
  *
  * @param feeds the farms or tables that are replicated without a {@code start} command
  * @param maxRecords the maximum number of replicated records for this section
- * @param continuous whether standby sync is enabled by default
+ * @param continuousStandbySync whether standby sync is enabled by default
  * @param standbySyncOverrides per-farm overrides of whether standby sync is enabled
  * @param standbySyncInterval the minimum interval between two standby sync writes
  */
 record KindSection(
     List<Feed> feeds,
     int maxRecords,
-    boolean continuous,
+    boolean continuousStandbySync,
     Map<Feed, Boolean> standbySyncOverrides,
     Duration standbySyncInterval) {
   private static final int MAX_RECORDS_LIMIT = 50_000_000;

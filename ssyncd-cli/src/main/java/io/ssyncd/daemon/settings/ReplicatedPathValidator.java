@@ -63,8 +63,8 @@ final class ReplicatedPathValidator {
     this.dataDirectory = dataDirectory;
   }
 
-  private static Set<Path> toPathSet(String... all) {
-    return java.util.Arrays.stream(all)
+  private static Set<Path> toPathSet(String... paths) {
+    return java.util.Arrays.stream(paths)
         .map(Path::of)
         .collect(java.util.stream.Collectors.toUnmodifiableSet());
   }
@@ -97,12 +97,13 @@ final class ReplicatedPathValidator {
    *
    * @param programs the file set's check and reload programs
    */
-  Optional<String> reserveFileSetPath(String name, Path path, Map<String, Path> programs) {
+  Optional<String> validateAndReserveFileSetPath(
+      String name, Path path, Map<String, Path> programs) {
     return path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)
         ? Optional.of(
             "is not a directory; to replicate one file, set path to its directory and add only ="
                 + " [\"FILE\"] to the file set")
-        : reservePath("the path of file set " + name, path, programs);
+        : validateAndReservePath("the path of file set " + name, path, programs);
   }
 
   /**
@@ -111,7 +112,7 @@ final class ReplicatedPathValidator {
    *
    * @param name describes the directory in error messages, after the words "overlaps with"
    */
-  Optional<String> reservePath(String name, Path path, Map<String, Path> programs) {
+  Optional<String> validateAndReservePath(String name, Path path, Map<String, Path> programs) {
     if (!path.isAbsolute()) {
       return Optional.of("must be an absolute path, not " + path);
     }

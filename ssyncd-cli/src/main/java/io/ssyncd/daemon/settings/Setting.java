@@ -6,14 +6,16 @@ package io.ssyncd.daemon.settings;
  * @param path the key's path below {@code ssyncd}; upper-case components are placeholders for
  *     operator-chosen names
  * @param type a description of the accepted values
- * @param fallback the default; empty if the key has no default or is required
+ * @param defaultValue the default; empty if the key has no default or is required
  * @param required whether the key must be set
- * @param meaning the help text
+ * @param helpText the help text
  */
-public record Setting(String path, String type, String fallback, boolean required, String meaning) {
+public record Setting(
+    String path, String type, String defaultValue, boolean required, String helpText) {
   /** Returns the key's type and default as one line of text. */
   public String describeTypeAndDefault() {
-    String rest = required ? "; required" : fallback.isEmpty() ? "" : "; default " + fallback;
+    String rest =
+        required ? "; required" : defaultValue.isEmpty() ? "" : "; default " + defaultValue;
     return Character.toUpperCase(type.charAt(0)) + type.substring(1) + rest + ".";
   }
 

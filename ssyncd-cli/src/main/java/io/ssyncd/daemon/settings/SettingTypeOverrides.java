@@ -64,8 +64,8 @@ final class SettingTypeOverrides {
     return Map.copyOf(new SettingTypeOverrides().overrides);
   }
 
-  private void addOptional(String path, String type, String fallback) {
-    overrides.put(path, KeySpec.optionalKey(type, fallback));
+  private void addOptional(String path, String type, String defaultValue) {
+    overrides.put(path, KeySpec.optionalKey(type, defaultValue));
   }
 
   private void addRequired(String path, String type) {

@@ -77,12 +77,16 @@ public final class SettingsFile {
     return read(ConfigSource.parse(text, origin), Path.of(origin));
   }
 
-  private static Settings read(Config written, Path file) throws SettingsException {
-    Config config = ConfigSource.resolve(written, file);
+  private static Settings read(Config unresolvedConfig, Path file) throws SettingsException {
+    Config config = ConfigSource.resolveSubstitutions(unresolvedConfig, file);
     SettingsFile reader = new SettingsFile(file);
     ConfigSection root =
         ConfigSection.root(
-            config.root(), written.root(), reader.problems, ConfigKeyRecorder.NO_OP, reader.values);
+            config.root(),
+            unresolvedConfig.root(),
+            reader.problems,
+            ConfigKeyRecorder.NO_OP,
+            reader.values);
     ConfigSection ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
       throw new SettingsException(
@@ -263,7 +267,7 @@ public final class SettingsFile {
     Set<Kind> continuous = new TreeSet<>();
     kinds.forEach(
         (kind, section) -> {
-          if (section.continuous()) {
+          if (section.continuousStandbySync()) {
             continuous.add(kind);
           }
         });

@@ -48,7 +48,7 @@ public final class SettingsReference {
               ConfigKeyRecorder.KeySpec spec = keySpecs.get(path);
               if (spec != null) {
                 String type = spec.type().isEmpty() ? "text" : spec.type();
-                all.add(new Setting(path, type, spec.fallback(), spec.required(), text));
+                all.add(new Setting(path, type, spec.defaultValue(), spec.required(), text));
               }
             });
     return all;

@@ -79,13 +79,13 @@ final class TransportSecuritySettings {
       return read;
     }
     tls.reportUnknownKeys();
-    validatePlainText(cluster, tls.present(), members);
+    validateUnencryptedTransport(cluster, tls.present(), members);
     return Optional.empty();
   }
 
   private static Optional<TlsFiles> readTlsPaths(
-      ConfigSection cluster, ConfigSection tls, boolean any) {
-    if (!any) {
+      ConfigSection cluster, ConfigSection tls, boolean anyPathConfigured) {
+    if (!anyPathConfigured) {
       cluster.wrong(
           "tls",
           "needs certificate, key and ca; to run without encryption, set tls { enabled = false }");
@@ -123,7 +123,7 @@ final class TransportSecuritySettings {
     }
   }
 
-  private void validatePlainText(
+  private void validateUnencryptedTransport(
       ConfigSection cluster,
       boolean tlsSectionPresent,
       SortedMap<String, LogConfig.MemberAddress> members) {
@@ -170,10 +170,10 @@ final class TransportSecuritySettings {
 
   private static boolean areAllMembersOnLoopback(
       SortedMap<String, LogConfig.MemberAddress> members,
-      Function<HostLookup, HostLookup.Result> wait) {
+      Function<HostLookup, HostLookup.Result> awaitLookup) {
     // Start all lookups before waiting for any, so that their timeouts overlap.
     List<HostLookup> lookups =
         members.values().stream().map(member -> HostLookup.start(member.host())).toList();
-    return lookups.stream().map(wait).allMatch(HostLookup.Result::isLoopback);
+    return lookups.stream().map(awaitLookup).allMatch(HostLookup.Result::isLoopback);
   }
 }

@@ -50,20 +50,20 @@ public final class SystemdNotifier implements AutoCloseable {
    * @param alive whether the daemon's threads are making progress
    * @param text a one-line status text
    */
-  public record Report(boolean ready, boolean alive, String text) {
+  public record DaemonStatusReport(boolean ready, boolean alive, String text) {
     /** Reports a daemon that makes progress but is not ready yet. */
-    public static Report starting(String text) {
-      return new Report(/* ready= */ false, /* alive= */ true, text);
+    public static DaemonStatusReport starting(String text) {
+      return new DaemonStatusReport(/* ready= */ false, /* alive= */ true, text);
     }
 
     /** Reports a daemon that is ready and makes progress. */
-    public static Report running(String text) {
-      return new Report(/* ready= */ true, /* alive= */ true, text);
+    public static DaemonStatusReport running(String text) {
+      return new DaemonStatusReport(/* ready= */ true, /* alive= */ true, text);
     }
 
     /** Reports a daemon whose threads are stuck, so that the watchdog restarts it. */
-    public static Report stalled(String text) {
-      return new Report(/* ready= */ false, /* alive= */ false, text);
+    public static DaemonStatusReport stalled(String text) {
+      return new DaemonStatusReport(/* ready= */ false, /* alive= */ false, text);
     }
   }
 
@@ -72,7 +72,8 @@ public final class SystemdNotifier implements AutoCloseable {
   private final boolean watchdogEnabled;
   private final ScheduledThreadPoolExecutor thread;
   private final long startNanos = System.nanoTime();
-  private volatile Supplier<Report> report = () -> Report.starting("starting");
+  private volatile Supplier<DaemonStatusReport> report =
+      () -> DaemonStatusReport.starting("starting");
 
   // The following fields are accessed only by the notifier thread.
   private boolean ready;
@@ -129,7 +130,7 @@ public final class SystemdNotifier implements AutoCloseable {
   }
 
   /** Sets the source of the daemon's status, which the notifier thread polls periodically. */
-  public void setStatusSupplier(Supplier<Report> statusSupplier) {
+  public void setStatusSupplier(Supplier<DaemonStatusReport> statusSupplier) {
     report = statusSupplier;
   }
 
@@ -161,24 +162,24 @@ public final class SystemdNotifier implements AutoCloseable {
     }
   }
 
-  private void sendStatus(Report now) {
+  private void sendStatus(DaemonStatusReport report) {
     List<String> assignments = new ArrayList<>();
-    if (now.ready() && !ready) {
+    if (report.ready() && !ready) {
       assignments.add("READY=1");
     } else if (!ready && System.nanoTime() - startNanos < MAX_STARTUP_TIME.toNanos()) {
       assignments.add(
           "EXTEND_TIMEOUT_USEC="
               + TimeUnit.NANOSECONDS.toMicros(START_TIMEOUT_EXTENSION.toNanos()));
     }
-    if (watchdogEnabled && now.alive()) {
+    if (watchdogEnabled && report.alive()) {
       assignments.add("WATCHDOG=1");
     }
-    String text = TerminalEscaper.escape(now.text());
+    String text = TerminalEscaper.escape(report.text());
     if (!text.equals(lastStatusText)) {
       assignments.add("STATUS=" + text);
     }
     if (!assignments.isEmpty() && send(assignments)) {
-      ready |= now.ready();
+      ready |= report.ready();
       lastStatusText = text;
     }
   }

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
  * It also becomes ready after a timeout without a leader, because dependent units such as
  * keepalived may be needed to serve clients.
  */
-public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Report> {
+public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.DaemonStatusReport> {
   /** Time after startup at which the daemon reports readiness even if it has found no leader. */
   private static final Duration LEADER_DISCOVERY_TIMEOUT = Duration.ofSeconds(5);
 
@@ -44,10 +44,10 @@ public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Rep
   }
 
   @Override
-  public SystemdNotifier.Report get() {
+  public SystemdNotifier.DaemonStatusReport get() {
     Duration stallTime = stalled.get();
     if (stallTime.compareTo(MAX_STALL) > 0) {
-      return SystemdNotifier.Report.stalled(
+      return SystemdNotifier.DaemonStatusReport.stalled(
           "Unresponsive for "
               + stallTime.toSeconds()
               + " s; waiting for the watchdog to restart the daemon");
@@ -55,18 +55,21 @@ public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Rep
     NodeStatus now = status.get();
     boolean ready = now.quorum() || uptime.get().compareTo(LEADER_DISCOVERY_TIMEOUT) >= 0;
     return ready
-        ? SystemdNotifier.Report.running(statusLine(now))
-        : SystemdNotifier.Report.starting(statusLine(now));
+        ? SystemdNotifier.DaemonStatusReport.running(statusLine(now))
+        : SystemdNotifier.DaemonStatusReport.starting(statusLine(now));
   }
 
-  private static String statusLine(NodeStatus now) {
-    String leader = now.leader();
+  private static String statusLine(NodeStatus nodeStatus) {
+    String leader = nodeStatus.leader();
     String warnings =
-        now.warnings().stream().map(Warning::code).distinct().collect(Collectors.joining(", "));
-    return (!now.quorum() || leader == null
+        nodeStatus.warnings().stream()
+            .map(Warning::code)
+            .distinct()
+            .collect(Collectors.joining(", "));
+    return (!nodeStatus.quorum() || leader == null
             ? "No quorum"
-            : leader.equals(now.node())
-                ? "Leader, in state " + now.state()
+            : leader.equals(nodeStatus.node())
+                ? "Leader, in state " + nodeStatus.state()
                 : "Follower of " + leader)
         + (warnings.isEmpty() ? "" : "; warnings (see ssyncdctl status): " + warnings);
   }

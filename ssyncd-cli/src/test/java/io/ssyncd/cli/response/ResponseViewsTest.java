@@ -24,7 +24,7 @@ class ResponseViewsTest {
     assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.recordCounts()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.sinkStatusAtSourceIndex(3).hasLastError()).isFalse();
+    assertThat(status.localWriteStatusAt(3).hasLastError()).isFalse();
   }
 
   @Test

@@ -461,7 +461,7 @@ class LayoutsTest {
         .contains("10.0 log entries")
         .contains("http f1")
         .containsPattern("(?m)^f1 +443 +web +10.1.1.1:8080 +500$");
-    assertThat(rates.events().get("http f1")).isEqualTo(10.0);
+    assertThat(rates.eventsPerSecondByFarmOrTable().get("http f1")).isEqualTo(10.0);
   }
 
   @Test
@@ -474,7 +474,7 @@ class LayoutsTest {
 
     assertThat(
             ReplicationRates.computeFromSamples(new TopResponse(before), new TopResponse(after))
-                .entries())
+                .logEntriesPerSecond())
         .isZero();
   }
 

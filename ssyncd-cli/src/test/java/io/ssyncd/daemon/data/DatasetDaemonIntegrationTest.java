@@ -252,7 +252,7 @@ class DatasetDaemonIntegrationTest {
     }
 
     @Override
-    public Generation pull(String set) throws IOException {
+    public Generation updateLocalReplica(String set) throws IOException {
       return command("pull " + set);
     }
 

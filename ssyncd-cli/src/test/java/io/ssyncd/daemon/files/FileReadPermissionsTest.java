@@ -20,7 +20,7 @@ class FileReadPermissionsTest {
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.setPosixFilePermissions(root, PosixFilePermissions.fromString(modeOfRoot));
     return new FileReadPermissions(root, new Manifest(List.of(tree)))
-        .effectiveReadBits(tree[tree.length - 1]);
+        .effectiveGroupAndOtherReadBits(tree[tree.length - 1]);
   }
 
   private TreeEntry file(String path, int mode) {
@@ -53,8 +53,10 @@ class FileReadPermissionsTest {
     TreeEntry file = file("f", 0644);
     FileReadPermissions readers =
         new FileReadPermissions(dir.resolve("none"), new Manifest(List.of(file)));
-    assertThat(readers.effectiveReadBits(file)).isZero();
-    assertThat(new FileReadPermissions(dir, Manifest.EMPTY).effectiveReadBits(file("d/f", 0644)))
+    assertThat(readers.effectiveGroupAndOtherReadBits(file)).isZero();
+    assertThat(
+            new FileReadPermissions(dir, Manifest.EMPTY)
+                .effectiveGroupAndOtherReadBits(file("d/f", 0644)))
         .isZero();
   }
 }

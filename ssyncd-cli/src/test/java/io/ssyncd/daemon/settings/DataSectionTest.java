@@ -106,9 +106,9 @@ class DataSectionTest {
     Dataset set =
         read("sets.a { zfs = t/a, copies = t/c, unreplicated = [var/cache/] }").sets().get(0);
 
-    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache")).isTrue();
-    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache/deep")).isTrue();
-    assertThat(set.isKnownUnreplicated("/srv/a", "/srv/a/var/cache2")).isFalse();
+    assertThat(set.isConfiguredAsUnreplicated("/srv/a", "/srv/a/var/cache")).isTrue();
+    assertThat(set.isConfiguredAsUnreplicated("/srv/a", "/srv/a/var/cache/deep")).isTrue();
+    assertThat(set.isConfiguredAsUnreplicated("/srv/a", "/srv/a/var/cache2")).isFalse();
   }
 
   @Test

@@ -50,7 +50,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class ReleasedSettingsTest {
   private static final String ALL = "io.ssyncd.testkit.release.Releases#all";
-  private static final String RECORDED = "io.ssyncd.testkit.release.Releases#recorded";
+  private static final String RECORDED =
+      "io.ssyncd.testkit.release.Releases#releasesWithRecordedData";
   private static final Feed MAPS = new Feed(Kind.NFT, Feed.ALL_TABLES);
 
   @TempDir static Path etc;

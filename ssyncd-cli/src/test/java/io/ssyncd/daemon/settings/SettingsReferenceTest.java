@@ -52,8 +52,8 @@ class SettingsReferenceTest {
 
   @Test
   void referenceShowsNoDefaultWhenKeyHasNone() {
-    assertThat(setting("recent.policies.GLOB.seconds").fallback()).isEmpty();
-    assertThat(setting("http.farms.FARM.poundctl.program").fallback()).isEmpty();
+    assertThat(setting("recent.policies.GLOB.seconds").defaultValue()).isEmpty();
+    assertThat(setting("http.farms.FARM.poundctl.program").defaultValue()).isEmpty();
     assertThat(setting("nft.from-recent.MAP.seconds").required()).isTrue();
     assertThat(setting("legacy.listen").required()).isFalse();
   }
@@ -68,7 +68,8 @@ class SettingsReferenceTest {
                 .filter(used::containsKey)
                 .filter(key -> !key.startsWith("promotion.")))
         .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")
-        .allSatisfy(key -> assertThat(setting(key).fallback()).as(key).isEqualTo(used.get(key)));
+        .allSatisfy(
+            key -> assertThat(setting(key).defaultValue()).as(key).isEqualTo(used.get(key)));
   }
 
   @Test

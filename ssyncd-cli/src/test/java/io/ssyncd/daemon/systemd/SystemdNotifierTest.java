@@ -13,12 +13,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the sd_notify messages against a socket that simulates systemd. */
 class SystemdNotifierTest {
-  private static final SystemdNotifier.Report STARTS =
-      new SystemdNotifier.Report(false, true, "reading");
-  private static final SystemdNotifier.Report RUNS =
-      new SystemdNotifier.Report(true, true, "follows lb1\n\u001b[m");
-  private static final SystemdNotifier.Report HANGS =
-      new SystemdNotifier.Report(true, false, "stands still");
+  private static final SystemdNotifier.DaemonStatusReport STARTS =
+      new SystemdNotifier.DaemonStatusReport(false, true, "reading");
+  private static final SystemdNotifier.DaemonStatusReport RUNS =
+      new SystemdNotifier.DaemonStatusReport(true, true, "follows lb1\n\u001b[m");
+  private static final SystemdNotifier.DaemonStatusReport HANGS =
+      new SystemdNotifier.DaemonStatusReport(true, false, "stands still");
 
   @TempDir Path directory;
 
@@ -52,7 +52,7 @@ class SystemdNotifierTest {
   @Test
   void sendsWatchdogPingsOnlyWhileDaemonIsAlive() throws Exception {
     Path socket = directory.resolve("notify");
-    AtomicReference<SystemdNotifier.Report> now = new AtomicReference<>(RUNS);
+    AtomicReference<SystemdNotifier.DaemonStatusReport> now = new AtomicReference<>(RUNS);
     Map<String, String> environment =
         Map.of("NOTIFY_SOCKET", socket.toString(), "WATCHDOG_USEC", "40000");
     try (SystemdSocket notifySocket = new SystemdSocket(socket.toString());

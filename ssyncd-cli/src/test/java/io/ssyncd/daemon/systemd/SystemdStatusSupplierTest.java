@@ -20,9 +20,10 @@ class SystemdStatusSupplierTest {
   @Test
   void reportsReadyWhenALeaderIsKnown() {
     assertThat(report("lb1", true, MOMENT, MOMENT))
-        .isEqualTo(new SystemdNotifier.Report(true, true, "Follower of lb1"));
+        .isEqualTo(new SystemdNotifier.DaemonStatusReport(true, true, "Follower of lb1"));
     assertThat(report("lb2", true, MOMENT, MOMENT))
-        .isEqualTo(new SystemdNotifier.Report(true, true, "Leader, in state INGESTING"));
+        .isEqualTo(
+            new SystemdNotifier.DaemonStatusReport(true, true, "Leader, in state INGESTING"));
     assertThat(report(null, false, MOMENT, MOMENT).ready()).isFalse();
   }
 
@@ -34,18 +35,18 @@ class SystemdStatusSupplierTest {
   void reportsReadyWithoutLeaderAfterGracePeriod() {
     assertThat(report(null, false, MOMENT, LONG, "no-quorum", "lag", "lag"))
         .isEqualTo(
-            new SystemdNotifier.Report(
+            new SystemdNotifier.DaemonStatusReport(
                 true, true, "No quorum; warnings (see ssyncdctl status): no-quorum, lag"));
   }
 
   @Test
   void reportsNotAliveWhenThreadsAreStalled() {
-    SystemdNotifier.Report report = report("lb1", true, LONG, LONG);
+    SystemdNotifier.DaemonStatusReport report = report("lb1", true, LONG, LONG);
     assertThat(report.alive()).isFalse();
     assertThat(report.text()).contains("60 s");
   }
 
-  private static SystemdNotifier.Report report(
+  private static SystemdNotifier.DaemonStatusReport report(
       @Nullable String leader,
       boolean quorum,
       Duration stalled,

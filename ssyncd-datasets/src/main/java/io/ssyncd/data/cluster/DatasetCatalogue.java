@@ -40,27 +40,31 @@ record DatasetCatalogue(
    *
    * @param newestComplete its newest complete generation
    * @param diverged whether the live dataset does not descend from that generation
-   * @param pinned the generation last offered to the member, which it may have by now, or the one
-   *     to which a diverged replica must rewind
+   * @param offeredOrRollbackTarget the generation last offered to the member, which it may have by
+   *     now, or the one to which a diverged replica must rewind
    * @param lastContactMs when the member was last reachable
    */
   record ReplicaState(
       @Nullable Generation newestComplete,
       boolean diverged,
-      @Nullable Generation pinned,
+      @Nullable Generation offeredOrRollbackTarget,
       long lastContactMs) {
     /**
      * Creates the state of a replica that has not diverged: its newest snapshot is part of the
      * history of the leader's dataset.
      */
     static ReplicaState ofNonDivergedReplica(
-        @Nullable Generation newestGeneration, @Nullable Generation needed, long lastContactMs) {
-      return new ReplicaState(newestGeneration, /* diverged= */ false, needed, lastContactMs);
+        @Nullable Generation newestGeneration,
+        @Nullable Generation offeredGeneration,
+        long lastContactMs) {
+      return new ReplicaState(
+          newestGeneration, /* diverged= */ false, offeredGeneration, lastContactMs);
     }
 
     Stream<Generation> incrementalBases() {
       return Stream.concat(
-          Stream.ofNullable(diverged ? null : newestComplete), Stream.ofNullable(pinned));
+          Stream.ofNullable(diverged ? null : newestComplete),
+          Stream.ofNullable(offeredOrRollbackTarget));
     }
   }
 
@@ -77,7 +81,7 @@ record DatasetCatalogue(
    * Returns the known snapshot generations from which the leader's writable dataset descends. They
    * include pruned generations that are still recorded for a replica.
    */
-  Stream<Generation> ancestorsOfLiveDataset() {
+  Stream<Generation> snapshotsInLiveDatasetHistory() {
     return Stream.concat(
         generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
   }
@@ -124,7 +128,8 @@ record DatasetCatalogue(
     all.replaceAll(
         (member, copy) ->
             copy.newestComplete() != null && copy.newestComplete().name().equals(newest.name())
-                ? new ReplicaState(newest, copy.diverged(), copy.pinned(), copy.lastContactMs())
+                ? new ReplicaState(
+                    newest, copy.diverged(), copy.offeredOrRollbackTarget(), copy.lastContactMs())
                 : copy);
     return new DatasetCatalogue(epoch, liveMember, liveId, origin, next, all);
   }
@@ -133,13 +138,13 @@ record DatasetCatalogue(
    * Returns a copy of this catalogue with one member's replica state updated. The state consists of
    * the member's newest complete snapshot and the snapshot offered to that member next.
    */
-  DatasetCatalogue withReplicaReport(
+  DatasetCatalogue withUpdatedReplicaState(
       String member,
       @Nullable Generation newestComplete,
       @Nullable Generation offered,
       long nowMs) {
     Generation known =
-        ancestorsOfLiveDataset()
+        snapshotsInLiveDatasetHistory()
             .filter(
                 each -> newestComplete != null && each.snapshot().equals(newestComplete.snapshot()))
             .findFirst()
@@ -152,28 +157,34 @@ record DatasetCatalogue(
   /**
    * Returns a copy for a new leadership term of the member on which the dataset is already live.
    */
-  DatasetCatalogue withEpoch(long inEpoch) {
-    return new DatasetCatalogue(inEpoch, liveMember, liveId, origin, generations, replicas);
+  DatasetCatalogue withEpoch(long newEpoch) {
+    return new DatasetCatalogue(newEpoch, liveMember, liveId, origin, generations, replicas);
   }
 
   /**
-   * Returns the catalogue after a failover in which member {@code by} makes snapshot {@code from}
-   * writable. Later snapshots are removed from the catalogue, and replicas that contain them are
-   * marked as diverged.
+   * Returns the catalogue after a failover in which member {@code newLeader} makes snapshot {@code
+   * promotedSnapshot} writable. Later snapshots are removed from the catalogue, and replicas that
+   * contain them are marked as diverged.
    */
-  DatasetCatalogue afterTakeover(long inEpoch, String by, String id, Generation from, long nowMs) {
+  DatasetCatalogue afterFailover(
+      long newEpoch,
+      String newLeader,
+      String newLiveDatasetId,
+      Generation promotedSnapshot,
+      long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>(replicas);
     all.put(
         liveMember,
-        ReplicaState.ofNonDivergedReplica(from.isAfter(newest()) ? from : newest(), null, nowMs));
-    all.remove(by);
+        ReplicaState.ofNonDivergedReplica(
+            promotedSnapshot.isAfter(newest()) ? promotedSnapshot : newest(), null, nowMs));
+    all.remove(newLeader);
     String text =
         "went live from generation "
-            + from.name()
+            + promotedSnapshot.name()
             + ", which was "
-            + Math.max(0, nowMs - from.confirmedMs()) / 1000
+            + Math.max(0, nowMs - promotedSnapshot.lastConfirmedCurrentMs()) / 1000
             + " s old";
-    if (newest().isAfter(from)) {
+    if (newest().isAfter(promotedSnapshot)) {
       text +=
           "; the newer generation "
               + newest().name()
@@ -184,22 +195,29 @@ record DatasetCatalogue(
     }
     all.replaceAll(
         (member, copy) -> {
-          boolean ahead = copy.newestComplete() != null && copy.newestComplete().isAfter(from);
-          boolean needsLater = copy.pinned() != null && copy.pinned().isAfter(from);
+          boolean ahead =
+              copy.newestComplete() != null && copy.newestComplete().isAfter(promotedSnapshot);
+          boolean needsLater =
+              copy.offeredOrRollbackTarget() != null
+                  && copy.offeredOrRollbackTarget().isAfter(promotedSnapshot);
           return new ReplicaState(
               copy.newestComplete(),
               copy.diverged() || ahead,
-              (ahead && !copy.diverged()) || needsLater ? from : copy.pinned(),
+              (ahead && !copy.diverged()) || needsLater
+                  ? promotedSnapshot
+                  : copy.offeredOrRollbackTarget(),
               copy.lastContactMs());
         });
-    return new DatasetCatalogue(inEpoch, by, id, text, generations, all).withNewest(from);
+    return new DatasetCatalogue(newEpoch, newLeader, newLiveDatasetId, text, generations, all)
+        .withNewest(promotedSnapshot);
   }
 
   /**
    * Returns a copy of this catalogue after applying the retention policy. Expired snapshots are
    * omitted unless a replica needs them. Members that have left the cluster are also omitted.
    */
-  DatasetCatalogue afterRetention(DataConfig config, List<ClusterLink.Member> members, long nowMs) {
+  DatasetCatalogue withRetentionPolicyApplied(
+      DataConfig config, List<ClusterLink.Member> members, long nowMs) {
     SortedMap<String, ReplicaState> all = new TreeMap<>();
     Set<GenerationName> needed = new HashSet<>(Set.of(newest().name()));
     for (ClusterLink.Member member : members) {
@@ -208,7 +226,11 @@ record DatasetCatalogue(
         long lastContactMs = member.reachable() ? nowMs : copy.lastContactMs();
         all.put(
             member.name(),
-            new ReplicaState(copy.newestComplete(), copy.diverged(), copy.pinned(), lastContactMs));
+            new ReplicaState(
+                copy.newestComplete(),
+                copy.diverged(),
+                copy.offeredOrRollbackTarget(),
+                lastContactMs));
         if (nowMs - lastContactMs <= config.absentMemberRetention().toMillis()) {
           copy.incrementalBases().forEach(base -> needed.add(base.name()));
         }

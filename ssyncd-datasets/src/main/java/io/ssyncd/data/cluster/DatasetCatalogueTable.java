@@ -64,15 +64,16 @@ final class DatasetCatalogueTable {
     }
   }
 
-  private Outcome compareAndSet(String set, long before, DatasetCatalogue next, long epoch) {
+  private Outcome compareAndSet(
+      String datasetName, long expectedDigest, DatasetCatalogue next, long epoch) {
     if (next.epoch() != epoch) {
       return Outcome.STALE_EPOCH;
     }
-    if (next.equals(get(set))) {
+    if (next.equals(get(datasetName))) {
       return Outcome.DUPLICATE;
     }
     SortedMap<String, DatasetCatalogue> all = new TreeMap<>(catalogues);
-    if (digestOf(all.put(set, next)) != before || all.size() > MAX_DATASETS) {
+    if (digestOf(all.put(datasetName, next)) != expectedDigest || all.size() > MAX_DATASETS) {
       return Outcome.CONFLICT;
     }
     catalogues = all;

@@ -100,24 +100,26 @@ final class DatasetClusterAccess {
   }
 
   /** Returns all members except witnesses. This member is included. */
-  List<ClusterLink.Member> balancers() {
+  List<ClusterLink.Member> nonWitnessMembers() {
     return link.members().stream().filter(each -> !each.witness()).toList();
   }
 
   boolean isReachable(String name) {
-    return balancers().stream().anyMatch(each -> each.name().equals(name) && each.reachable());
+    return nonWitnessMembers().stream()
+        .anyMatch(each -> each.name().equals(name) && each.reachable());
   }
 
   Optional<DatasetMemberStatus> lastReportedStatus(String memberName) {
     return Optional.ofNullable(link.notices().get(memberName)).flatMap(DatasetMemberStatus::decode);
   }
 
-  DatasetStreamClient connect(String to) throws IOException {
+  DatasetStreamClient connect(String memberName) throws IOException {
     String host =
-        link.host(to).orElseThrow(() -> new IOException(to + " is not a member of the cluster"));
-    int port = lastReportedStatus(to).map(DatasetMemberStatus::port).orElse(config.port());
+        link.host(memberName)
+            .orElseThrow(() -> new IOException(memberName + " is not a member of the cluster"));
+    int port = lastReportedStatus(memberName).map(DatasetMemberStatus::port).orElse(config.port());
     return new DatasetStreamClient(
-        to,
+        memberName,
         new InetSocketAddress(logConfig.self().host(), 0),
         new InetSocketAddress(host, port),
         tls());
@@ -140,7 +142,7 @@ final class DatasetClusterAccess {
 
   private boolean isAllowedAddress(InetAddress address) {
     return logConfig.allow().stream().anyMatch(range -> range.contains(address))
-        || balancers().stream()
+        || nonWitnessMembers().stream()
             .flatMap(each -> link.host(each.name()).stream())
             .anyMatch(host -> resolvesTo(host, address));
   }

@@ -2,7 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DataConfig;
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetStatus;
@@ -41,7 +41,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   private final DataConfig config;
   private final LogConfig logConfig;
   private final Function<Dataset, DatasetDriver> drivers;
-  private final DatasetApplications applications;
+  private final DatasetApplicationControl applications;
   private final DatasetCatalogueTable table = new DatasetCatalogueTable();
   private volatile @Nullable DatasetSupervisor supervisor;
 
@@ -54,7 +54,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
       DataConfig config,
       LogConfig logConfig,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplications applications) {
+      DatasetApplicationControl applications) {
     this.config = config;
     this.logConfig = logConfig;
     this.drivers = drivers;
@@ -93,7 +93,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   }
 
   @Override
-  public Generation pull(String set) throws IOException {
+  public Generation updateLocalReplica(String set) throws IOException {
     return BlockingWaits.awaitResult(requireRunningSupervisor().requireWorker(set).submitPull());
   }
 

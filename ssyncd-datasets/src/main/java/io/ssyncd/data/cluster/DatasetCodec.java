@@ -85,7 +85,7 @@ final class DatasetCodec {
       out.writeUTF(copy.getKey());
       writeOptional(out, copy.getValue().newestComplete());
       out.writeBoolean(copy.getValue().diverged());
-      writeOptional(out, copy.getValue().pinned());
+      writeOptional(out, copy.getValue().offeredOrRollbackTarget());
       out.writeLong(copy.getValue().lastContactMs());
     }
   }
@@ -96,17 +96,18 @@ final class DatasetCodec {
     out.writeUTF(generation.snapshot().id());
     out.writeLong(generation.snapshot().digest());
     out.writeLong(generation.takenMs());
-    out.writeLong(generation.confirmedMs());
+    out.writeLong(generation.lastConfirmedCurrentMs());
     out.writeLong(generation.totalWrittenBytes());
   }
 
-  static void write(DataOutput out, List<SnapshotOffer.Part> parts) throws IOException {
+  static void write(DataOutput out, List<SnapshotOffer.DatasetOrSubvolume> parts)
+      throws IOException {
     out.writeShort(parts.size());
-    for (SnapshotOffer.Part part : parts) {
+    for (SnapshotOffer.DatasetOrSubvolume part : parts) {
       out.writeUTF(part.path());
       out.writeUTF(part.id());
-      out.writeShort(part.bases().size());
-      for (String base : part.bases()) {
+      out.writeShort(part.incrementalBaseIds().size());
+      for (String base : part.incrementalBaseIds()) {
         out.writeUTF(base);
       }
       out.writeByte(part.properties().size());
@@ -162,13 +163,14 @@ final class DatasetCodec {
     return in.readBoolean() ? readGeneration(in) : null;
   }
 
-  static List<SnapshotOffer.Part> readParts(DataInput in) throws IOException {
-    List<SnapshotOffer.Part> parts = new ArrayList<>();
+  static List<SnapshotOffer.DatasetOrSubvolume> readParts(DataInput in) throws IOException {
+    List<SnapshotOffer.DatasetOrSubvolume> parts = new ArrayList<>();
     for (int left = in.readUnsignedShort(); left > 0; left--) {
-      SnapshotOffer.Part part =
-          new SnapshotOffer.Part(in.readUTF(), in.readUTF(), new ArrayList<>(), new TreeMap<>());
+      SnapshotOffer.DatasetOrSubvolume part =
+          new SnapshotOffer.DatasetOrSubvolume(
+              in.readUTF(), in.readUTF(), new ArrayList<>(), new TreeMap<>());
       for (int bases = in.readUnsignedShort(); bases > 0; bases--) {
-        part.bases().add(in.readUTF());
+        part.incrementalBaseIds().add(in.readUTF());
       }
       for (int properties = in.readUnsignedByte(); properties > 0; properties--) {
         part.properties().put(in.readUTF(), in.readUTF());

@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.WriteOrder;
@@ -33,7 +33,7 @@ final class DatasetLeader {
   private final DatasetClusterAccess cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
-  private final DatasetApplications applications;
+  private final DatasetApplicationControl applications;
   private final LocalDatasetState state;
   private volatile @Nullable LeadershipTerm latestTerm;
 
@@ -56,7 +56,7 @@ final class DatasetLeader {
       DatasetClusterAccess cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
-      DatasetApplications applications,
+      DatasetApplicationControl applications,
       LocalDatasetState state) {
     this.name = local.name;
     this.cluster = cluster;
@@ -140,7 +140,7 @@ final class DatasetLeader {
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
     // appears at once.
     state.diskStatus = local.disk.diskStatus();
-    return new DatasetSnapshotResponse(captured, !state.diskStatus.unreplicated().isEmpty());
+    return new DatasetSnapshotResponse(captured, !state.diskStatus.unreplicatedPaths().isEmpty());
   }
 
   /**
@@ -155,7 +155,7 @@ final class DatasetLeader {
         && term.ready().isDone()
         && !local.hasLiveDataset(catalogue)) {
       state.liveEpoch = 0;
-      state.takeoverFailed = local.disk.liveId() == null;
+      state.takeoverFailed = local.disk.liveDatasetId() == null;
       throw DatasetException.refused(
           "the live dataset (the writable copy) was deleted or replaced. To replicate the data that"
               + " is now at its path, run ssyncdctl data start "
@@ -173,7 +173,7 @@ final class DatasetLeader {
       // The dataset is already writable on this member. Repeat the activation anyway, in order to
       // remount any child dataset that has been unmounted. Otherwise, files written below that
       // child's mount point would not be replicated.
-      local.disk.goLive(term.epoch());
+      local.disk.makeAvailableToApplications(term.epoch());
     }
     if (mode == SyncMode.ROUTINE) {
       local.requireFreeSpace(catalogue, cluster::isReachable);
@@ -181,7 +181,8 @@ final class DatasetLeader {
     DatasetCatalogue next =
         catalogue
             .withNewest(local.snapshotIfChanged(catalogue, mode))
-            .afterRetention(cluster.config, cluster.balancers(), System.currentTimeMillis());
+            .withRetentionPolicyApplied(
+                cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
     cluster.commit(name, catalogue, next);
     local.prune(next, next.newest());
     return next.newest();
@@ -192,7 +193,7 @@ final class DatasetLeader {
       takeover = new DatasetTakeover(cluster, local, replicaUpdater, catalogue);
     }
     try {
-      return takeover.run(epoch);
+      return takeover.takeOverDataset(epoch);
     } catch (IOException e) {
       if (activeTerm() != null) {
         state.takeoverFailed = true;
@@ -207,7 +208,7 @@ final class DatasetLeader {
    */
   void awaitApplicationsStopped(BooleanSupplier abort) throws IOException {
     if (!BlockingWaits.pollUntil(
-        () -> applications.haveStopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
+        () -> applications.haveApplicationsStopped() || abort.getAsBoolean(), HOOKS_TIMEOUT)) {
       log.warn(
           "Dataset {}: the hooks did not finish within {} s. Taking the dataset offline anyway.",
           name,

@@ -61,7 +61,7 @@ final class DatasetReadiness {
           "the dataset is still in use by a process or a mount (data-busy)");
     }
     if (!catalogue.liveMember().equals(cluster.self)) {
-      if (!state.diskStatus.obstacles().isEmpty()
+      if (!state.diskStatus.promotionBlockers().isEmpty()
           || (lastFailure != null && replicaUpdater.hasFailedToPrepareLocalDisk())) {
         return Readiness.unavailable(
             "the dataset would fail to go live (become writable) if this member became leader"

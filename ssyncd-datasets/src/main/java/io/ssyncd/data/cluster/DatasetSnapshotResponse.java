@@ -9,14 +9,15 @@ import java.io.IOException;
  * The leader's response to a request to take a snapshot of a dataset.
  *
  * @param newest the snapshot generation that equals the current content of the dataset
- * @param incomplete whether the dataset has nested mounts or subvolumes that the snapshot lacks
+ * @param hasUnreplicatedParts whether the dataset has nested mounts or subvolumes that the snapshot
+ *     lacks
  */
-record DatasetSnapshotResponse(Generation newest, boolean incomplete) {
+record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedParts) {
   byte[] encode() {
     return DatasetCodec.encodeMessage(
         out -> {
           DatasetCodec.write(out, newest);
-          out.writeBoolean(incomplete);
+          out.writeBoolean(hasUnreplicatedParts);
         });
   }
 
@@ -27,7 +28,7 @@ record DatasetSnapshotResponse(Generation newest, boolean incomplete) {
       return new DatasetSnapshotResponse(newest, in.readBoolean());
     } catch (EOFException e) {
       // Release 1.0.0 does not send the trailing "incomplete" flag.
-      return new DatasetSnapshotResponse(newest, /* incomplete= */ false);
+      return new DatasetSnapshotResponse(newest, /* hasUnreplicatedParts= */ false);
     }
   }
 }

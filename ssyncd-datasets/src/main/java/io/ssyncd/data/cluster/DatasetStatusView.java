@@ -29,7 +29,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   SortedSet<String> datasetNames() {
     SortedSet<String> names = new TreeSet<>();
     cluster.config.sets().forEach(set -> names.add(set.name()));
-    cluster.balancers().stream()
+    cluster.nonWitnessMembers().stream()
         .filter(ClusterLink.Member::reachable)
         .flatMap(each -> cluster.lastReportedStatus(each.name()).stream())
         .forEach(memberStatus -> names.addAll(memberStatus.sets().keySet()));
@@ -65,7 +65,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
         set,
         catalogue.map(DatasetCatalogue::liveMember).orElse(null),
         isLiveOnLeader(set),
-        cluster.balancers().stream()
+        cluster.nonWitnessMembers().stream()
             .filter(ClusterLink.Member::reachable)
             .map(ClusterLink.Member::name)
             .filter(
@@ -84,7 +84,7 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   }
 
   private List<DatasetStatus.Replica> replicaStatuses(String set, DatasetCatalogue catalogue) {
-    return cluster.balancers().stream()
+    return cluster.nonWitnessMembers().stream()
         .filter(member -> !member.name().equals(catalogue.liveMember()))
         .map(member -> replicaStatus(set, catalogue, member))
         .toList();
@@ -111,13 +111,13 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
             ? State.DIVERGED
             : newest.isAfter(heldGeneration) ? State.BEHIND : State.SAME,
         heldGeneration.name(),
-        elapsedSince(common.confirmedMs()),
+        elapsedSince(common.lastConfirmedCurrentMs()),
         Math.max(0, newest.totalWrittenBytes() - common.totalWrittenBytes()));
   }
 
   List<Warning> warnings(String set) {
     List<Warning> all = new ArrayList<>(localWarnings(set));
-    for (ClusterLink.Member member : cluster.balancers()) {
+    for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
       if (member.reachable() && datasetStateOn(member.name(), set).isEmpty()) {
         all.add(
             WarningCatalogue.DATA_DIFFER.createWarning(
@@ -159,14 +159,14 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
   }
 
   private List<Warning> replicaWarnings(
-      String set, DatasetCatalogue catalogue, DatasetStatus.Replica copy) {
-    Duration age = copy.age();
-    DatasetCatalogue.ReplicaState known = catalogue.replicas().get(copy.member());
+      String set, DatasetCatalogue catalogue, DatasetStatus.Replica replica) {
+    Duration age = replica.timeSinceInSync();
+    DatasetCatalogue.ReplicaState known = catalogue.replicas().get(replica.member());
     if (age == null || known == null) {
       return List.of(
           WarningCatalogue.DATA_BEHIND.createWarning(
-              "dataset " + set + ": " + copy.member() + " has no complete replica",
-              WarningField.MEMBER.withValue(copy.member())));
+              "dataset " + set + ": " + replica.member() + " has no complete replica",
+              WarningField.MEMBER.withValue(replica.member())));
     }
     List<Warning> all = new ArrayList<>();
     if (age.compareTo(cluster.config.snapshotInterval().multipliedBy(3).plusMinutes(1)) > 0) {
@@ -175,15 +175,15 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
               "dataset "
                   + set
                   + ": the replica on "
-                  + copy.member()
+                  + replica.member()
                   + " is "
                   + age.toMinutes()
                   + " min old",
-              WarningField.MEMBER.withValue(copy.member())));
+              WarningField.MEMBER.withValue(replica.member())));
     }
     Duration left =
         cluster.config.absentMemberRetention().minus(elapsedSince(known.lastContactMs()));
-    if (!copy.reachable()
+    if (!replica.reachable()
         && left.compareTo(ADVANCE_WARNING) < 0
         && !diskStatus(set).supportsBookmarks()) {
       all.add(
@@ -191,12 +191,12 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
               "dataset "
                   + set
                   + ": "
-                  + copy.member()
+                  + replica.member()
                   + " is unreachable and may need a full copy "
                   + (left.isNegative()
                       ? "when it returns"
                       : "unless it returns within " + left.toMinutes() + " min"),
-              WarningField.MEMBER.withValue(copy.member())));
+              WarningField.MEMBER.withValue(replica.member())));
     }
     return all;
   }
@@ -218,13 +218,13 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
                   + ".copies: "
                   + String.join(", ", localDiskStatus.preservedCopies())));
     }
-    if (!localDiskStatus.unreplicated().isEmpty()) {
+    if (!localDiskStatus.unreplicatedPaths().isEmpty()) {
       all.add(
           WarningCatalogue.DATA_NESTED.createWarning(
               "dataset "
                   + set
                   + ": these nested subvolumes or mounts are not replicated: "
-                  + joinFirstNames(localDiskStatus.unreplicated())));
+                  + formatTruncatedNameList(localDiskStatus.unreplicatedPaths())));
     }
     DatasetCatalogue catalogue = cluster.catalogue(set);
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
@@ -234,26 +234,26 @@ record DatasetStatusView(DatasetClusterAccess cluster, Map<String, DatasetWorker
                 "dataset "
                     + set
                     + ": this standby has local files at "
-                    + joinFirstNames(localDiskStatus.strayPaths())
+                    + formatTruncatedNameList(localDiskStatus.strayPaths())
                     + ". They are not replicated, and if this member takes over, ssyncd will move"
                     + " them out of the way into a preserved copy."));
       }
-      if (!localDiskStatus.obstacles().isEmpty()) {
+      if (!localDiskStatus.promotionBlockers().isEmpty()) {
         all.add(
             WarningCatalogue.DATA_FAILED.createWarning(
                 "dataset "
                     + set
                     + " would fail to go live (become writable) on this member: "
-                    + joinFirstNames(localDiskStatus.obstacles())));
+                    + formatTruncatedNameList(localDiskStatus.promotionBlockers())));
       }
     }
     return all;
   }
 
-  private static String joinFirstNames(List<String> all) {
-    int shown = Math.min(all.size(), MAX_NAMED);
-    return String.join(", ", all.subList(0, shown))
-        + (shown < all.size() ? " and " + (all.size() - shown) + " more" : "");
+  private static String formatTruncatedNameList(List<String> names) {
+    int shown = Math.min(names.size(), MAX_NAMED);
+    return String.join(", ", names.subList(0, shown))
+        + (shown < names.size() ? " and " + (names.size() - shown) + " more" : "");
   }
 
   private static Warning failureToWarning(String set, Exception failure) {

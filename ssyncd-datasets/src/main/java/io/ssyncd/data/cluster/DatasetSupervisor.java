@@ -1,7 +1,7 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.Dataset;
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
@@ -65,7 +65,7 @@ final class DatasetSupervisor {
       DatasetClusterAccess cluster,
       List<Dataset> localDatasets,
       Function<Dataset, DatasetDriver> drivers,
-      DatasetApplications applications) {
+      DatasetApplicationControl applications) {
     this.cluster = cluster;
     this.view = new DatasetStatusView(cluster, workers);
     localDatasets.forEach(
@@ -102,7 +102,7 @@ final class DatasetSupervisor {
           });
       cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
       ensureListening();
-      if (cluster.balancers().stream().anyMatch(each -> !each.self() && each.reachable())) {
+      if (cluster.nonWitnessMembers().stream().anyMatch(each -> !each.self() && each.reachable())) {
         successorSeenNanos = System.nanoTime();
       }
     } catch (RuntimeException e) {
@@ -198,7 +198,7 @@ final class DatasetSupervisor {
         // Cancel the leadership transfer if this snapshot reveals a new mount or subvolume inside
         // the dataset. Its data is not replicated, so the next leader would lack that data. The
         // earlier readiness check of the next leader could not have known this.
-        if (takeSnapshotOnLeader(set).incomplete() && !knownIncomplete) {
+        if (takeSnapshotOnLeader(set).hasUnreplicatedParts() && !knownIncomplete) {
           throw DatasetException.refused(
               "The handover was cancelled, because dataset "
                   + set

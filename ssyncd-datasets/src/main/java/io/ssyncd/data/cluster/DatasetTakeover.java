@@ -39,8 +39,8 @@ final class DatasetTakeover {
   private boolean yieldedOnce;
   private @Nullable Generation newestLocal;
 
-  private interface OfferRequest {
-    Optional<OfferedGeneration> send(RemoteDatasetClient of) throws IOException;
+  private interface SnapshotOfferRequest {
+    Optional<OfferedGeneration> send(RemoteDatasetClient remote) throws IOException;
   }
 
   DatasetTakeover(
@@ -63,8 +63,8 @@ final class DatasetTakeover {
    * Takes over the dataset and returns its updated catalogue. The takeover is committed to the Raft
    * log before the dataset becomes writable, so a deposed leader cannot make its copy writable.
    */
-  DatasetCatalogue run(long inEpoch) throws IOException {
-    epoch = inEpoch;
+  DatasetCatalogue takeOverDataset(long leaderEpoch) throws IOException {
+    epoch = leaderEpoch;
     boolean wasLiveLocally = catalogue.liveMember().equals(cluster.self);
     DatasetCatalogue next;
     if (wasLiveLocally && local.hasLiveDataset(catalogue)) {
@@ -72,7 +72,7 @@ final class DatasetTakeover {
     } else {
       Generation from = fetchNewestGeneration(wasLiveLocally);
       next =
-          catalogue.afterTakeover(
+          catalogue.afterFailover(
               epoch,
               cluster.self,
               local.prepareToGoLive(from, catalogue),
@@ -80,7 +80,7 @@ final class DatasetTakeover {
               System.currentTimeMillis());
     }
     cluster.commit(local.name, catalogue, next);
-    local.disk.goLive(epoch);
+    local.disk.makeAvailableToApplications(epoch);
     return next;
   }
 
@@ -118,14 +118,14 @@ final class DatasetTakeover {
   }
 
   private void pullNewest() throws IOException {
-    for (ClusterLink.Member member : cluster.balancers()) {
+    for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
       if (!member.self() && member.reachable() && catalogue.newest().isAfter(newestLocal)) {
         pull(member.name(), remote -> remote.requestOffer(newestLocal, null));
       }
     }
   }
 
-  private void pull(String member, OfferRequest request) throws IOException {
+  private void pull(String member, SnapshotOfferRequest request) throws IOException {
     Long retryDeadlineNanos = null;
     boolean hasNewer = member.equals(catalogue.liveMember());
     while (true) {

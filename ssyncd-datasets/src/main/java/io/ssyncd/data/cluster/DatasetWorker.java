@@ -1,6 +1,6 @@
 package io.ssyncd.data.cluster;
 
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetException.FailureReason;
@@ -61,7 +61,7 @@ final class DatasetWorker {
   private final Backoff retryDelay = new Backoff(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
 
   DatasetWorker(
-      DatasetClusterAccess cluster, LocalDataset local, DatasetApplications applications) {
+      DatasetClusterAccess cluster, LocalDataset local, DatasetApplicationControl applications) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
@@ -303,7 +303,7 @@ final class DatasetWorker {
       // Determine whether this member has usable data for the dataset. On the current leader, any
       // dataset at the writable location counts, even one that an operator has swapped in. The
       // member thus stays leader until the operator runs "ssyncdctl data start --force".
-      String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveId() : null;
+      String id = catalogue.liveMember().equals(cluster.self) ? local.disk.liveDatasetId() : null;
       state.hasData =
           (id != null && (catalogue.epoch() == cluster.epoch() || id.equals(catalogue.liveId())))
               || local.findNewestCompleteGeneration(catalogue) != null;

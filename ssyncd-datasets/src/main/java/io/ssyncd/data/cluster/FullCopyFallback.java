@@ -63,9 +63,11 @@ final class FullCopyFallback {
   private static SnapshotOffer toFullTransferOffer(SnapshotOffer offer) {
     return new SnapshotOffer() {
       @Override
-      public List<Part> parts() {
+      public List<DatasetOrSubvolume> parts() {
         return offer.parts().stream()
-            .map(part -> new Part(part.path(), part.id(), List.of(), part.properties()))
+            .map(
+                part ->
+                    new DatasetOrSubvolume(part.path(), part.id(), List.of(), part.properties()))
             .toList();
       }
 

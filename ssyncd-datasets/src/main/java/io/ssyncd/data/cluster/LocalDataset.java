@@ -42,7 +42,7 @@ final class LocalDataset {
   @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     return catalogue
-        .ancestorsOfLiveDataset()
+        .snapshotsInLiveDatasetHistory()
         .filter(each -> held.contains(each.snapshot()))
         .reduce((one, other) -> other.isAfter(one) ? other : one)
         .orElse(null);
@@ -53,12 +53,13 @@ final class LocalDataset {
    * ID recorded in the Raft log.
    */
   boolean hasLiveDataset(DatasetCatalogue catalogue) throws IOException {
-    return catalogue.liveId().equals(disk.liveId());
+    return catalogue.liveId().equals(disk.liveDatasetId());
   }
 
-  Generation takeInitialSnapshot(long epoch, long after) throws IOException {
+  Generation takeInitialSnapshot(long epoch, long lastUsedNumber) throws IOException {
     long nowMs = System.currentTimeMillis();
-    long bytes = disk.takeSnapshot(nextGenerationName(epoch, after, disk.snapshots()), null);
+    long bytes =
+        disk.takeSnapshot(nextGenerationName(epoch, lastUsedNumber, disk.snapshots()), null);
     return new Generation(newestSnapshot(disk.snapshots()).orElseThrow(), nowMs, nowMs, bytes);
   }
 
@@ -75,7 +76,7 @@ final class LocalDataset {
     // Check whether the previous snapshot is still complete on this disk. It is incomplete if a
     // child dataset has been renamed or destroyed since the snapshot was taken.
     boolean complete = held.contains(last.snapshot());
-    if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChanged(last.name())) {
+    if (complete && mode == SyncMode.ROUTINE && !disk.mayHaveChangedSinceSnapshot(last.name())) {
       return same;
     }
     GenerationName next = nextGenerationName(catalogue.epoch(), last.name().number(), held);
@@ -131,11 +132,11 @@ final class LocalDataset {
    * snapshot are saved in a local snapshot that is not replicated.
    */
   void takeLiveDatasetOffline(DatasetCatalogue catalogue) throws IOException {
-    if (disk.liveId() == null) {
+    if (disk.liveDatasetId() == null) {
       return;
     }
     disk.takeOffline(catalogue.epoch());
-    if (disk.liveId()
+    if (disk.liveDatasetId()
         // Check whether the dataset still exists. If it was not the replicated dataset, taking it
         // offline has moved it away. If it still exists, it is the replicated dataset and needs a
         // final snapshot.
@@ -160,7 +161,7 @@ final class LocalDataset {
         newestSnapshot(
             held.stream().filter(each -> isAncestorOfLiveDataset(each, catalogue)).toList());
     if (common.isEmpty() || findUncommittedGeneration(catalogue, held).isEmpty()) {
-      rewind(held, common, catalogue);
+      rollBackToSnapshot(held, common, catalogue);
     }
   }
 
@@ -170,7 +171,7 @@ final class LocalDataset {
    */
   private static boolean isAncestorOfLiveDataset(DatasetSnapshot held, DatasetCatalogue catalogue) {
     return catalogue
-        .ancestorsOfLiveDataset()
+        .snapshotsInLiveDatasetHistory()
         .map(Generation::snapshot)
         .anyMatch(each -> each.name().equals(held.name()) && each.id().equals(held.id()));
   }
@@ -180,21 +181,25 @@ final class LocalDataset {
    * the writable dataset will have.
    */
   String prepareToGoLive(Generation from, DatasetCatalogue catalogue) throws IOException {
-    rewind(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
-    return disk.prepareToGoLive(from.name(), catalogue.epoch());
+    rollBackToSnapshot(disk.snapshots(), Optional.of(from.snapshot()), catalogue);
+    return disk.prepareToPromoteReplica(from.name(), catalogue.epoch());
   }
 
-  private void rewind(
-      List<DatasetSnapshot> held, Optional<DatasetSnapshot> to, DatasetCatalogue catalogue)
+  private void rollBackToSnapshot(
+      List<DatasetSnapshot> localSnapshots,
+      Optional<DatasetSnapshot> targetSnapshot,
+      DatasetCatalogue catalogue)
       throws IOException {
-    if (!newestSnapshot(held).equals(to)) {
+    if (!newestSnapshot(localSnapshots).equals(targetSnapshot)) {
       log.warn(
           "Dataset {}: moving {} out of the dataset into a preserved copy, which is not"
               + " replicated.",
           name,
-          to.map(last -> "the local changes made after snapshot " + last.name())
+          targetSnapshot
+              .map(last -> "the local changes made after snapshot " + last.name())
               .orElse("all local data"));
-      disk.rollBackReplica(to.map(DatasetSnapshot::name).orElse(null), catalogue.epoch());
+      disk.rollBackReplica(
+          targetSnapshot.map(DatasetSnapshot::name).orElse(null), catalogue.epoch());
     }
   }
 
@@ -204,7 +209,7 @@ final class LocalDataset {
    */
   Generation pull(OfferedGeneration offered, DatasetCatalogue catalogue) throws IOException {
     Generation generation = offered.generation();
-    disk.pull(generation.name(), offered.offer(), catalogue.epoch());
+    disk.pullSnapshot(generation.name(), offered.offer(), catalogue.epoch());
     if (!disk.snapshots().contains(generation.snapshot())) {
       throw new IOException(
           "dataset snapshot " + generation.name() + " is incomplete after the transfer");
@@ -282,13 +287,20 @@ final class LocalDataset {
         .map(
             last ->
                 new Generation(
-                    last, before.confirmedMs(), before.confirmedMs(), before.totalWrittenBytes()));
+                    last,
+                    before.lastConfirmedCurrentMs(),
+                    before.lastConfirmedCurrentMs(),
+                    before.totalWrittenBytes()));
   }
 
   private static GenerationName nextGenerationName(
-      long epoch, long after, List<DatasetSnapshot> held) {
+      long epoch, long lastUsedNumber, List<DatasetSnapshot> localSnapshots) {
     return new GenerationName(
-        epoch, held.stream().mapToLong(each -> each.name().number()).reduce(after, Math::max) + 1);
+        epoch,
+        localSnapshots.stream()
+                .mapToLong(each -> each.name().number())
+                .reduce(lastUsedNumber, Math::max)
+            + 1);
   }
 
   private static Optional<DatasetSnapshot> newestSnapshot(List<DatasetSnapshot> held) {

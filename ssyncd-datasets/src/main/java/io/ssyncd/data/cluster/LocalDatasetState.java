@@ -50,6 +50,6 @@ final class LocalDatasetState {
     boolean failing = failure != null;
     boolean live = liveEpoch != 0;
     return new DatasetMemberStatus.LocalCopyState(
-        live, failing, failing && !hasData, live && !diskStatus.unreplicated().isEmpty());
+        live, failing, failing && !hasData, live && !diskStatus.unreplicatedPaths().isEmpty());
   }
 }

@@ -106,13 +106,13 @@ final class RemoteDatasetClient implements AutoCloseable {
     if (generation == null) {
       return Optional.empty();
     }
-    List<SnapshotOffer.Part> parts = DatasetCodec.readParts(in);
+    List<SnapshotOffer.DatasetOrSubvolume> parts = DatasetCodec.readParts(in);
     return Optional.of(
         new OfferedGeneration(
             generation,
             new SnapshotOffer() {
               @Override
-              public List<Part> parts() {
+              public List<DatasetOrSubvolume> parts() {
                 return parts;
               }
 
@@ -134,17 +134,17 @@ final class RemoteDatasetClient implements AutoCloseable {
         SEND,
         out -> {
           out.writeUTF(request.path());
-          out.writeUTF(request.base());
-          out.writeUTF(request.token());
+          out.writeUTF(request.baseSnapshotId());
+          out.writeUTF(request.resumeToken());
         });
   }
 
-  private byte[] encodeRequest(int kind, DatasetCodec.DatasetFieldWriter rest) {
+  private byte[] encodeRequest(int kind, DatasetCodec.DatasetFieldWriter bodyWriter) {
     return DatasetCodec.encodeMessage(
         out -> {
           out.writeByte(kind);
           out.writeUTF(set);
-          rest.write(out);
+          bodyWriter.write(out);
         });
   }
 

@@ -107,7 +107,7 @@ final class ReplicaAgeCheck {
       // leaders, with different clocks, took the two snapshots.
       tooOld =
           newest.name().number() - held.name().number() > 1
-              && newest.confirmedMs() - held.confirmedMs()
+              && newest.lastConfirmedCurrentMs() - held.lastConfirmedCurrentMs()
                   > effectiveInterval().plus(GRACE).toMillis();
     }
     if (pulledBytes != lastPulledBytes) {
@@ -135,8 +135,9 @@ final class ReplicaAgeCheck {
     return Duration.ofNanos(Math.max(snapshotInterval.toNanos(), usualNanos));
   }
 
-  private static Readiness readinessOfLaggingReplica(String reason, boolean stuck) {
-    return stuck
+  private static Readiness readinessOfLaggingReplica(
+      String reason, boolean transferFailingOrStalled) {
+    return transferFailingOrStalled
         ? Readiness.notReady(reason + ", and the transfer is failing or stalled")
         : Readiness.catchingUp(reason, 0, Duration.ZERO);
   }

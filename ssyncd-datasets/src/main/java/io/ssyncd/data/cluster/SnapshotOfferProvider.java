@@ -32,29 +32,31 @@ final class SnapshotOfferProvider {
    * first records the planned transfer in the Raft log, so that the snapshot is not pruned during
    * the transfer.
    *
-   * @param held the newest generation that the requesting member has
-   * @param preferred a generation whose transfer the requesting member wants to resume
+   * @param requesterNewest the newest generation that the requesting member has
+   * @param generationToResume a generation whose transfer the requesting member wants to resume
    */
   Optional<OfferedGeneration> offerNewerGeneration(
-      String member, @Nullable Generation held, @Nullable Generation preferred) throws IOException {
+      String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume)
+      throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     boolean preferredAvailable =
-        preferred != null
-            && preferred.isAfter(held)
-            && catalogue.incrementalBases().contains(preferred.name())
-            && local.disk.snapshots().contains(preferred.snapshot());
+        generationToResume != null
+            && generationToResume.isAfter(requesterNewest)
+            && catalogue.incrementalBases().contains(generationToResume.name())
+            && local.disk.snapshots().contains(generationToResume.snapshot());
     Generation complete =
         preferredAvailable
-            ? preferred
-            : catalogue.newest().isAfter(held)
+            ? generationToResume
+            : catalogue.newest().isAfter(requesterNewest)
                 ? local.findNewestCompleteGeneration(catalogue)
                 : null;
-    Generation newer = complete != null && complete.isAfter(held) ? complete : null;
+    Generation newer = complete != null && complete.isAfter(requesterNewest) ? complete : null;
     if (catalogue.liveMember().equals(cluster.self) && catalogue.epoch() == cluster.epoch()) {
       cluster.commit(
           name,
           catalogue,
-          catalogue.withReplicaReport(member, held, newer, System.currentTimeMillis()));
+          catalogue.withUpdatedReplicaState(
+              member, requesterNewest, newer, System.currentTimeMillis()));
     }
     return prepareOffer(newer);
   }
@@ -86,6 +88,8 @@ final class SnapshotOfferProvider {
       throws IOException {
     return generation == null
         ? Optional.empty()
-        : Optional.of(new OfferedGeneration(generation, local.disk.createOffer(generation.name())));
+        : Optional.of(
+            new OfferedGeneration(
+                generation, local.disk.offerSnapshotForTransfer(generation.name())));
   }
 }

@@ -71,10 +71,11 @@ final class BtrfsDriver implements DatasetDriver {
   /**
    * A snapshot that {@link #takeSnapshot} took.
    *
-   * @param equalTo the name of the previous snapshot if the data had not changed; otherwise this
-   *     snapshot's own name
+   * @param snapshotWithSameData the name of the previous snapshot if the data had not changed;
+   *     otherwise this snapshot's own name
    */
-  private record TakenSnapshot(GenerationName name, GenerationName equalTo, long transaction) {}
+  private record TakenSnapshot(
+      GenerationName name, GenerationName snapshotWithSameData, long btrfsTransactionId) {}
 
   BtrfsDriver(Dataset set, FileSystemCommand btrfs) {
     this(set, btrfs, SubvolumeQuarantine.QUARANTINE, KernelFileUsageScanner.NFS_EXPORTS);
@@ -88,8 +89,8 @@ final class BtrfsDriver implements DatasetDriver {
     this.retired = new SubvolumeQuarantine(set, subvolumes, preservedCopies, quarantine);
     this.nfsExports = nfsExports;
     this.prefix = set.name() + "@";
-    this.live = Path.of(set.live());
-    this.copies = Path.of(set.copies());
+    this.live = Path.of(set.liveLocation());
+    this.copies = Path.of(set.replicaLocation());
     this.offlinePath = copies.resolve(set.name() + ".down");
   }
 
@@ -161,7 +162,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public @Nullable String liveId() throws IOException {
+  public @Nullable String liveDatasetId() throws IOException {
     return isSubvolume(writableSubvolumePath())
         ? readSubvolumeInfo(writableSubvolumePath()).id()
         : null;
@@ -205,12 +206,12 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public boolean mayHaveChanged(GenerationName since) throws IOException {
+  public boolean mayHaveChangedSinceSnapshot(GenerationName since) throws IOException {
     syncFileSystem();
     return lastTaken == null
-        || !lastTaken.equalTo().equals(since)
+        || !lastTaken.snapshotWithSameData().equals(since)
         || readSubvolumeInfo(writableSubvolumePath()).changedTransaction()
-            > lastTaken.transaction();
+            > lastTaken.btrfsTransactionId();
   }
 
   @Override
@@ -254,18 +255,18 @@ final class BtrfsDriver implements DatasetDriver {
   public void takeOffline(long epoch) throws IOException {
     long number = readSubvolumeInfo(writableSubvolumePath()).number();
     if (!Files.exists(offlinePath)) {
-      SubvolumeUsageDetector.requireUnused(live, number);
+      SubvolumeUsageDetector.requireSubvolumeNotInUse(live, number);
       move(live, offlinePath);
     }
     // Check again, because a process may have opened the subvolume between the first check and the
     // move.
-    SubvolumeUsageDetector.requireUnused(offlinePath, number);
+    SubvolumeUsageDetector.requireSubvolumeNotInUse(offlinePath, number);
   }
 
   @Override
   public void convertToReplica(long epoch) throws IOException {
     retired.startQuarantine(
-        offlinePath, lastTaken == null ? 0 : lastTaken.transaction(), nfsExports, epoch);
+        offlinePath, lastTaken == null ? 0 : lastTaken.btrfsTransactionId(), nfsExports, epoch);
     lastTaken = null;
   }
 
@@ -276,7 +277,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
+  public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
     // Move existing data away from the live path now. If that fails, the failover is aborted before
     // it is committed to the Raft log.
     moveExistingDataAwayFromLivePath(epoch);
@@ -287,7 +288,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void goLive(long epoch) throws IOException {
+  public void makeAvailableToApplications(long epoch) throws IOException {
     if (Files.exists(offlinePath)) {
       moveExistingDataAwayFromLivePath(epoch);
       move(offlinePath, live);
@@ -298,29 +299,29 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer createOffer(GenerationName name) throws IOException {
+  public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
     Map<String, GenerationName> bases = new HashMap<>();
     snapshots().forEach(each -> bases.put(each.id(), each.name()));
-    SnapshotOffer.Part part =
-        new SnapshotOffer.Part(
+    SnapshotOffer.DatasetOrSubvolume part =
+        new SnapshotOffer.DatasetOrSubvolume(
             "", readSubvolumeInfo(snapshotPath(name)).id(), List.copyOf(bases.keySet()), Map.of());
     return new SnapshotOffer() {
       @Override
-      public List<Part> parts() {
+      public List<DatasetOrSubvolume> parts() {
         return List.of(part);
       }
 
       @Override
       public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
         btrfs.copyOutputTo(
-            BtrfsDriver.this.buildSendArguments(name, bases.get(request.base())), to);
+            BtrfsDriver.this.buildSendArguments(name, bases.get(request.baseSnapshotId())), to);
       }
     };
   }
 
   @Override
-  public void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
-    SnapshotOffer.Part part = from.parts().get(0);
+  public void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
+    SnapshotOffer.DatasetOrSubvolume part = from.parts().get(0);
     String base =
         snapshots().stream()
             .map(DatasetSnapshot::id)
@@ -348,13 +349,16 @@ final class BtrfsDriver implements DatasetDriver {
     }
   }
 
-  private void receive(GenerationName name, SnapshotOffer from, String base) throws IOException {
+  private void receive(GenerationName name, SnapshotOffer offer, String incrementalBaseId)
+      throws IOException {
     createSnapshotAtomically(
         name,
         () ->
             btrfs.runWithInput(
                 List.of("receive", "-q", copies.toString()),
-                to -> from.writeSendStream(new SnapshotOffer.StreamRequest("", base, ""), to)));
+                to ->
+                    offer.writeSendStream(
+                        new SnapshotOffer.StreamRequest("", incrementalBaseId, ""), to)));
   }
 
   private interface SnapshotCreator {
@@ -391,9 +395,12 @@ final class BtrfsDriver implements DatasetDriver {
     List<DatasetSnapshot> held = snapshots();
     for (GenerationName name : obsolete) {
       SafeToDeleteProof proof =
-          lastTaken != null && lastTaken.name().equals(name) && !lastTaken.equalTo().equals(name)
+          lastTaken != null
+                  && lastTaken.name().equals(name)
+                  && !lastTaken.snapshotWithSameData().equals(name)
               ? SafeToDeleteProof.forDataEqualToSnapshot(
-                  name.snapshotName(), !Files.exists(snapshotPath(lastTaken.equalTo())))
+                  name.snapshotName(),
+                  !Files.exists(snapshotPath(lastTaken.snapshotWithSameData())))
               : SafeToDeleteProof.forSupersededSnapshot(name, held);
       if (proof.isValid()) {
         subvolumes.delete(snapshotPath(name), proof);
@@ -425,7 +432,7 @@ final class BtrfsDriver implements DatasetDriver {
     for (String nested : subvolumes.listNested(live)) {
       all.add(directory + "/" + nested);
     }
-    all.removeIf(path -> set.isKnownUnreplicated(directory, path));
+    all.removeIf(path -> set.isConfiguredAsUnreplicated(directory, path));
     return all;
   }
 
@@ -496,7 +503,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   private void syncFileSystem() throws IOException {
-    subvolumes.sync(copies);
+    subvolumes.syncFileSystem(copies);
   }
 
   private static void move(Path from, Path to) throws IOException {

@@ -33,8 +33,8 @@ final class BtrfsPreservedCopies {
   BtrfsPreservedCopies(Dataset set, BtrfsSubvolumes subvolumes) {
     this.subvolumes = subvolumes;
     this.naming = new PreservedCopyNames(set.name());
-    this.live = Path.of(set.live());
-    this.copies = Path.of(set.copies());
+    this.live = Path.of(set.liveLocation());
+    this.copies = Path.of(set.replicaLocation());
   }
 
   /** Returns the names of all entries of a directory, sorted. */
@@ -83,8 +83,10 @@ final class BtrfsPreservedCopies {
   }
 
   /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
-  void preserve(Path path, SafeToDeleteProof failed, long epoch) throws IOException {
-    log.warn("{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.", failed);
+  void preserve(Path path, SafeToDeleteProof invalidProof, long epoch) throws IOException {
+    log.warn(
+        "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.",
+        invalidProof);
     preserve(path, epoch);
   }
 
@@ -128,7 +130,7 @@ final class BtrfsPreservedCopies {
       if (!BtrfsSubvolumes.isSubvolume(top)) {
         all.add(top.toString());
       }
-      deleteRecursively(top, proof, dryRun, /* unlink= */ true, all);
+      deleteRecursively(top, proof, dryRun, /* deletePlainFiles= */ true, all);
     }
     return all;
   }
@@ -137,11 +139,15 @@ final class BtrfsPreservedCopies {
    * Removes a tree depth first, without following symbolic links, and collects the paths of its
    * subvolumes.
    *
-   * @param unlink false inside a subvolume, because deleting the subvolume also deletes its plain
-   *     files
+   * @param deletePlainFiles false inside a subvolume, because deleting the subvolume also deletes
+   *     its plain files
    */
   private void deleteRecursively(
-      Path path, SafeToDeleteProof proof, boolean dryRun, boolean unlink, List<String> found)
+      Path path,
+      SafeToDeleteProof proof,
+      boolean dryRun,
+      boolean deletePlainFiles,
+      List<String> foundSubvolumePaths)
       throws IOException {
     boolean subvolume = BtrfsSubvolumes.isSubvolume(path);
     if (subvolume
@@ -154,15 +160,16 @@ final class BtrfsPreservedCopies {
         throw e.getCause();
       }
       for (Path child : children) {
-        deleteRecursively(child, proof, dryRun, unlink && !subvolume, found);
+        deleteRecursively(
+            child, proof, dryRun, deletePlainFiles && !subvolume, foundSubvolumePaths);
       }
     }
     if (subvolume) {
-      found.add(path.toString());
+      foundSubvolumePaths.add(path.toString());
       if (!dryRun) {
         subvolumes.delete(path, proof);
       }
-    } else if (unlink && !dryRun) {
+    } else if (deletePlainFiles && !dryRun) {
       Files.delete(path);
     }
   }

@@ -93,7 +93,7 @@ final class BtrfsSubvolumes {
   }
 
   /** Writes all dirty pages of the file system that contains the path, and commits them. */
-  void sync(Path any) throws IOException {
-    btrfs.run("filesystem", "sync", any.toString());
+  void syncFileSystem(Path pathOnFileSystem) throws IOException {
+    btrfs.run("filesystem", "sync", pathOnFileSystem.toString());
   }
 }

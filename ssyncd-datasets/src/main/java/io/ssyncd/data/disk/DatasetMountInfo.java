@@ -100,13 +100,15 @@ final class DatasetMountInfo {
    * process has its own root mount with "slave" propagation, which receives the host's mount events
    * but sends none back.
    *
-   * @param own the content of this process's mountinfo file
-   * @param host the content of the mountinfo file of PID 1
+   * @param ownMountInfo the content of this process's mountinfo file
+   * @param hostMountInfo the content of the mountinfo file of PID 1
    */
-  static boolean areMountsHiddenFromHost(String own, String host) {
-    return own.lines()
+  static boolean areMountsHiddenFromHost(String ownMountInfo, String hostMountInfo) {
+    return ownMountInfo
+        .lines()
         .filter(line -> line.split(" ", -1)[4].equals("/"))
-        .anyMatch(root -> root.contains(" master:") && host.lines().noneMatch(root::equals));
+        .anyMatch(
+            root -> root.contains(" master:") && hostMountInfo.lines().noneMatch(root::equals));
   }
 
   private static String readMountInfo(String process) throws IOException {

@@ -80,10 +80,11 @@ final class KernelFileUsageScanner {
    * Returns the NFS exports in the given export table that contain the directory or are located
    * below it.
    */
-  static List<String> findOverlappingNfsExports(Path table, Path directory) throws IOException {
+  static List<String> findOverlappingNfsExports(Path exportTableFile, Path directory)
+      throws IOException {
     String text;
     try {
-      text = new String(Files.readAllBytes(table), UTF_8);
+      text = new String(Files.readAllBytes(exportTableFile), UTF_8);
     } catch (NoSuchFileException e) {
       log.trace("This host has no NFS server.", e);
       return List.of();

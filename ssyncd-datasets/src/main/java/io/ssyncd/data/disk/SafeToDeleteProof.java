@@ -36,18 +36,20 @@ final class SafeToDeleteProof {
    * Returns the proof for an old generation, which is valid if a later generation on this disk
    * descends from it.
    *
-   * @param held the dataset's snapshots on this disk, oldest first
+   * @param localSnapshots the dataset's snapshots on this disk, oldest first
    */
-  static SafeToDeleteProof forSupersededSnapshot(GenerationName name, List<DatasetSnapshot> held) {
+  static SafeToDeleteProof forSupersededSnapshot(
+      GenerationName name, List<DatasetSnapshot> localSnapshots) {
     List<DatasetSnapshot> from =
-        held.stream().dropWhile(each -> !each.name().equals(name)).toList();
+        localSnapshots.stream().dropWhile(each -> !each.name().equals(name)).toList();
     boolean hasSuccessor =
         from.stream()
             .map(DatasetSnapshot::name)
             .anyMatch(later -> later.epoch() != 0 && later.number() > name.number());
     boolean ambiguous =
         !from.isEmpty()
-            && held.stream().filter(each -> each.id().equals(from.get(0).id())).count() > 1;
+            && localSnapshots.stream().filter(each -> each.id().equals(from.get(0).id())).count()
+                > 1;
     return new SafeToDeleteProof(name.snapshotName(), List.of())
         .invalidatedBy(
             name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
@@ -92,9 +94,9 @@ final class SafeToDeleteProof {
    * Returns a proof with additional reasons to keep the data, such as active writers. Any such
    * reason makes the proof invalid.
    */
-  SafeToDeleteProof invalidatedBy(List<String> more) {
+  SafeToDeleteProof invalidatedBy(List<String> additionalReasonsToKeep) {
     return new SafeToDeleteProof(
-        subject, Stream.concat(reasonsToKeep.stream(), more.stream()).toList());
+        subject, Stream.concat(reasonsToKeep.stream(), additionalReasonsToKeep.stream()).toList());
   }
 
   boolean isValid() {

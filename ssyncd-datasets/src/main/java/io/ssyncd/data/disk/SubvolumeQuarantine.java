@@ -50,8 +50,8 @@ final class SubvolumeQuarantine {
     this.subvolumes = subvolumes;
     this.preservedCopies = preservedCopies;
     this.quarantine = quarantine;
-    this.live = Path.of(set.live());
-    this.copies = Path.of(set.copies());
+    this.live = Path.of(set.liveLocation());
+    this.copies = Path.of(set.replicaLocation());
     this.prefix = set.name() + ".retired-";
     this.naming = Pattern.compile(Pattern.quote(prefix) + "(\\d{1,18})");
   }
@@ -62,15 +62,16 @@ final class SubvolumeQuarantine {
    * a leadership transfer. {@link #deleteOrPreserveQuarantined} deletes them later.
    *
    * @param snapshotTransaction the btrfs transaction of the subvolume's last snapshot; 0 if unknown
-   * @param exports the export table of the kernel's NFS server
+   * @param nfsExportTableFile the export table of the kernel's NFS server
    */
-  void startQuarantine(Path subvolume, long snapshotTransaction, Path exports, long epoch)
+  void startQuarantine(
+      Path subvolume, long snapshotTransaction, Path nfsExportTableFile, long epoch)
       throws IOException {
     SafeToDeleteProof proof =
         SafeToDeleteProof.forDataEqualToSnapshot(live.toString(), snapshotTransaction == 0)
             .invalidatedBy(findReasonsToKeep(subvolume))
             .invalidatedBy(
-                KernelFileUsageScanner.findOverlappingNfsExports(exports, live).stream()
+                KernelFileUsageScanner.findOverlappingNfsExports(nfsExportTableFile, live).stream()
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
     if (!proof.isValid()) {
@@ -104,19 +105,21 @@ final class SubvolumeQuarantine {
   }
 
   private void deleteOrPreserveQuarantined(
-      Path retired, long snapshotTransaction, boolean quarantineOver, long epoch)
+      Path quarantinedSubvolume, long snapshotTransaction, boolean quarantineOver, long epoch)
       throws IOException {
-    List<String> reasonsToKeep = quarantineOver ? findReasonsToKeep(retired) : List.of();
-    subvolumes.sync(copies);
+    List<String> reasonsToKeep =
+        quarantineOver ? findReasonsToKeep(quarantinedSubvolume) : List.of();
+    subvolumes.syncFileSystem(copies);
     boolean changed =
-        subvolumes.readSubvolumeInfo(retired).changedTransaction() > snapshotTransaction;
+        subvolumes.readSubvolumeInfo(quarantinedSubvolume).changedTransaction()
+            > snapshotTransaction;
     SafeToDeleteProof proof =
         SafeToDeleteProof.forDataEqualToSnapshot("The former " + live, changed)
             .invalidatedBy(reasonsToKeep);
     if (!proof.isValid()) {
-      preservedCopies.preserve(retired, proof, epoch);
+      preservedCopies.preserve(quarantinedSubvolume, proof, epoch);
     } else if (quarantineOver) {
-      subvolumes.delete(retired, proof);
+      subvolumes.delete(quarantinedSubvolume, proof);
     }
   }
 

@@ -58,7 +58,7 @@ final class SubvolumeUsageDetector {
    * Throws with {@link DatasetException.FailureReason#BUSY} if a process, mount or device uses the
    * subvolume.
    */
-  static void requireUnused(Path subvolume, long subvolumeId) throws IOException {
+  static void requireSubvolumeNotInUse(Path subvolume, long subvolumeId) throws IOException {
     Optional<String> user = findAnyUser(subvolume, subvolumeId);
     if (user.isPresent()) {
       throw new DatasetException(

@@ -82,7 +82,7 @@ final class ZfsCleanup {
     pool.invalidateCache();
     ZfsDatasetInfo part = pool.listTree(dataset).get(0);
     List<SnapshotOrBookmark> laterSnapshots =
-        part.snapshots().stream().filter(each -> each.transaction() > to.transaction()).toList();
+        part.snapshots().stream().filter(each -> each.creationTxg() > to.creationTxg()).toList();
     SafeToDeleteProof proof =
         SafeToDeleteProof.forIncompleteData(dataset)
             .invalidatedBy(findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))

@@ -52,7 +52,7 @@ record ZfsDatasetInfo(
    * @param held whether the snapshot has a {@code zfs hold}
    */
   record SnapshotOrBookmark(
-      String name, String guid, long transaction, @Nullable String targetPath, boolean held) {
+      String name, String guid, long creationTxg, @Nullable String targetPath, boolean held) {
     /**
      * Returns the generation of this snapshot or bookmark, or an empty result if another tool
      * created it.

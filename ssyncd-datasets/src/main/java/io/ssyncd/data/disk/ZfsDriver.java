@@ -97,7 +97,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public @Nullable String liveId() throws IOException {
+  public @Nullable String liveDatasetId() throws IOException {
     return pool.guid(pool.live);
   }
 
@@ -134,7 +134,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public boolean mayHaveChanged(GenerationName since) throws IOException {
+  public boolean mayHaveChangedSinceSnapshot(GenerationName since) throws IOException {
     // Ask ZFS how many bytes were written since the given snapshot, with the property
     // "written@SNAPSHOT". The plain property "written" is unsuitable, because it counts from the
     // latest snapshot, which another tool may have taken.
@@ -233,7 +233,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String prepareToGoLive(GenerationName newest, long epoch) throws IOException {
+  public String prepareToPromoteReplica(GenerationName newest, long epoch) throws IOException {
     pool.invalidateCache();
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
@@ -257,7 +257,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public void goLive(long epoch) throws IOException {
+  public void makeAvailableToApplications(long epoch) throws IOException {
     if (pool.exists(pool.replica)) {
       preserveUnrelatedLiveDataset(epoch);
       new ZfsMountPointInspector(set, pool).preserveStrayFiles(epoch);
@@ -287,12 +287,12 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public SnapshotOffer createOffer(GenerationName name) throws IOException {
+  public SnapshotOffer offerSnapshotForTransfer(GenerationName name) throws IOException {
     return new ZfsOffer(pool, name, pool.replicaOrLiveTree());
   }
 
   @Override
-  public void pull(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
+  public void pullSnapshot(GenerationName name, SnapshotOffer from, long epoch) throws IOException {
     new ZfsReplicaUpdater(pool, name, from, epoch).run();
   }
 
@@ -300,7 +300,7 @@ final class ZfsDriver implements DatasetDriver {
   public void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> bases)
       throws IOException {
     pool.invalidateCache();
-    new ZfsSnapshotPruner(pool, snapshots(), duplicate).run(obsolete, bases);
+    new ZfsSnapshotPruner(pool, snapshots(), duplicate).pruneSnapshots(obsolete, bases);
   }
 
   @Override
@@ -321,7 +321,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public List<String> dropPreservedCopy(String preservedCopy, boolean dryRun) throws IOException {
-    return new ZfsPreservedCopies(pool).drop(preservedCopy, dryRun);
+    return new ZfsPreservedCopies(pool).destroyPreservedCopy(preservedCopy, dryRun);
   }
 
   /**

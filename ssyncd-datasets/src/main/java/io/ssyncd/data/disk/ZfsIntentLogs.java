@@ -94,8 +94,9 @@ final class ZfsIntentLogs {
    */
   void unmountLeftovers() throws IOException {
     for (Mount each : pool.mounts.read()) {
-      if (MOUNT_POINT.matcher(each.point()).matches() && pool.isManagedDataset(each.source())) {
-        unmount(Path.of(each.point()));
+      if (MOUNT_POINT.matcher(each.mountPoint()).matches()
+          && pool.isManagedDataset(each.source())) {
+        unmount(Path.of(each.mountPoint()));
       }
     }
   }

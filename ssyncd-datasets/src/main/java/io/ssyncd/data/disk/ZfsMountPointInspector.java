@@ -30,7 +30,7 @@ final class ZfsMountPointInspector {
   private final List<MountPoint> points = new ArrayList<>();
 
   /** The path at which a dataset is mounted on the leader, with symbolic links resolved. */
-  private record MountPoint(ZfsDatasetInfo part, Path path) {}
+  private record MountPoint(ZfsDatasetInfo dataset, Path path) {}
 
   /** Determines the mount points of the replica, or of the live dataset if there is no replica. */
   ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
@@ -103,7 +103,7 @@ final class ZfsMountPointInspector {
         }
       }
     }
-    obstacles.addAll(findMoveObstacles(mountPointsWithStrayFiles()));
+    obstacles.addAll(findReasonsStrayFilesCannotBeMoved(mountPointsWithStrayFiles()));
     return obstacles;
   }
 
@@ -113,7 +113,7 @@ final class ZfsMountPointInspector {
    */
   void preserveStrayFiles(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
-    List<String> immovable = findMoveObstacles(strays);
+    List<String> immovable = findReasonsStrayFilesCannotBeMoved(strays);
     if (!immovable.isEmpty()) {
       throw DatasetException.refused(String.join("; ", immovable));
     }
@@ -133,10 +133,10 @@ final class ZfsMountPointInspector {
             .map(Mount::id)
             .collect(Collectors.toSet());
     return mounts.stream()
-        .filter(mount -> own.contains(mount.parent()) && !own.contains(mount.id()))
-        .map(mount -> Path.of(mount.point()))
+        .filter(mount -> own.contains(mount.parentMountId()) && !own.contains(mount.id()))
+        .map(mount -> Path.of(mount.mountPoint()))
         .filter(path -> points.stream().anyMatch(point -> path.startsWith(point.path())))
-        .filter(path -> points.stream().noneMatch(point -> isKnownUnreplicated(point, path)))
+        .filter(path -> points.stream().noneMatch(point -> isConfiguredAsUnreplicated(point, path)))
         .map(Path::toString)
         .distinct()
         .toList();
@@ -150,7 +150,7 @@ final class ZfsMountPointInspector {
     List<Path> mounted =
         mounts.stream()
             .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))
-            .map(mount -> Path.of(mount.point()))
+            .map(mount -> Path.of(mount.mountPoint()))
             .toList();
     return points.stream()
         .filter(point -> mounted.stream().noneMatch(point.path()::startsWith))
@@ -163,11 +163,11 @@ final class ZfsMountPointInspector {
         .toList();
   }
 
-  private List<String> findMoveObstacles(List<String> strays) {
+  private List<String> findReasonsStrayFilesCannotBeMoved(List<String> mountPointsWithStrayFiles) {
     List<String> reasons = new ArrayList<>();
-    for (String stray : strays) {
+    for (String stray : mountPointsWithStrayFiles) {
       Path parent = Path.of(stray).getParent();
-      if (parent == null || mounts.stream().anyMatch(mount -> mount.point().equals(stray))) {
+      if (parent == null || mounts.stream().anyMatch(mount -> mount.mountPoint().equals(stray))) {
         reasons.add("another non-empty file system is mounted at " + stray);
       } else if (!Files.isWritable(localPath(parent))
           || (Files.exists(localPath(Path.of(stray)))
@@ -185,14 +185,15 @@ final class ZfsMountPointInspector {
    * Returns whether a directory tree contains any file. Empty directories do not count, because
    * packages and earlier mounts leave them behind.
    */
-  private boolean hasFiles(MountPoint point, Path path, Path file) throws IOException {
-    if (!Files.isDirectory(file, NOFOLLOW_LINKS)) {
-      return Files.exists(file, NOFOLLOW_LINKS);
+  private boolean hasFiles(MountPoint point, Path pathInZfsNamespace, Path locallyAccessiblePath)
+      throws IOException {
+    if (!Files.isDirectory(locallyAccessiblePath, NOFOLLOW_LINKS)) {
+      return Files.exists(locallyAccessiblePath, NOFOLLOW_LINKS);
     }
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(file)) {
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(locallyAccessiblePath)) {
       for (Path entry : entries) {
-        Path below = path.resolve(entry.getFileName());
-        if (!isKnownUnreplicated(point, below) && hasFiles(point, below, entry)) {
+        Path below = pathInZfsNamespace.resolve(entry.getFileName());
+        if (!isConfiguredAsUnreplicated(point, below) && hasFiles(point, below, entry)) {
           return true;
         }
       }
@@ -209,9 +210,10 @@ final class ZfsMountPointInspector {
    * a child dataset is written with the child's relative ZFS name in place of the child's mount
    * point.
    */
-  private boolean isKnownUnreplicated(MountPoint point, Path path) {
+  private boolean isConfiguredAsUnreplicated(MountPoint point, Path path) {
     return path.startsWith(point.path())
-        && set.isKnownUnreplicated("", point.part().path() + "/" + point.path().relativize(path));
+        && set.isConfiguredAsUnreplicated(
+            "", point.dataset().path() + "/" + point.path().relativize(path));
   }
 
   private Path localPath(Path path) {

@@ -11,18 +11,18 @@ import java.util.Optional;
  * Gives access to the mount table and the files of the mount namespace in which the {@code zfs}
  * command runs.
  *
- * @param process the {@code /proc} directory of a process in that namespace
+ * @param procDirectory the {@code /proc} directory of a process in that namespace
  */
-record ZfsMountTable(Path process) {
+record ZfsMountTable(Path procDirectory) {
   static final ZfsMountTable CURRENT_PROCESS = new ZfsMountTable(Path.of("/proc/self"));
 
   /**
    * One line of the mount table.
    *
-   * @param parent the ID of the parent mount
+   * @param parentMountId the ID of the parent mount
    * @param source for ZFS, the name of the dataset or snapshot
    */
-  record Mount(String id, String parent, String point, String source) {
+  record Mount(String id, String parentMountId, String mountPoint, String source) {
     /**
      * Returns whether the mount's source is the given dataset, a descendant, or a snapshot of
      * either.
@@ -48,7 +48,7 @@ record ZfsMountTable(Path process) {
     for (KernelFileUsageScanner.KernelFileUsage overlay :
         KernelFileUsageScanner.parseOverlayMounts(readMountInfo())) {
       String upper = DatasetMountInfo.resolveAllLinks(overlay.path()) + "/";
-      if (own.stream().anyMatch(mount -> upper.startsWith(mount.point() + "/"))) {
+      if (own.stream().anyMatch(mount -> upper.startsWith(mount.mountPoint() + "/"))) {
         return Optional.of(overlay.name());
       }
     }
@@ -56,7 +56,8 @@ record ZfsMountTable(Path process) {
   }
 
   private String readMountInfo() throws IOException {
-    return new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
+    return new String(
+        Files.readAllBytes(procDirectory.resolve("mountinfo")), StandardCharsets.UTF_8);
   }
 
   /**
@@ -64,7 +65,7 @@ record ZfsMountTable(Path process) {
    * this process can access.
    */
   Path localPath(String path) {
-    return equals(CURRENT_PROCESS) ? Path.of(path) : Path.of(process + "/root", path);
+    return equals(CURRENT_PROCESS) ? Path.of(path) : Path.of(procDirectory + "/root", path);
   }
 
   private static Mount parse(String line) {

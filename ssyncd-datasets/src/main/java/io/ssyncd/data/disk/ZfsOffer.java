@@ -46,34 +46,34 @@ final class ZfsOffer implements SnapshotOffer {
   }
 
   @Override
-  public List<Part> parts() {
+  public List<DatasetOrSubvolume> parts() {
     return parts.stream().map(this::toOfferedPart).toList();
   }
 
-  private Part toOfferedPart(ZfsDatasetInfo part) {
+  private DatasetOrSubvolume toOfferedPart(ZfsDatasetInfo part) {
     Map<String, String> properties = part.replicaProperties();
     if (part.isEncrypted()) {
       properties.put(ENCRYPTED, "yes");
     }
-    return new Part(
+    return new DatasetOrSubvolume(
         part.path(),
         part.snapshot(name).orElseThrow().guid(),
         incrementalBaseCandidates(part).map(SnapshotOrBookmark::guid).toList(),
         properties);
   }
 
-  private Stream<SnapshotOrBookmark> incrementalBaseCandidates(ZfsDatasetInfo part) {
-    long before = part.snapshot(name).orElseThrow().transaction();
-    return Stream.concat(part.snapshots().stream(), part.bookmarks().stream())
-        .filter(each -> each.generation().isPresent() && each.transaction() < before);
+  private Stream<SnapshotOrBookmark> incrementalBaseCandidates(ZfsDatasetInfo dataset) {
+    long before = dataset.snapshot(name).orElseThrow().creationTxg();
+    return Stream.concat(dataset.snapshots().stream(), dataset.bookmarks().stream())
+        .filter(each -> each.generation().isPresent() && each.creationTxg() < before);
   }
 
   @Override
   public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
     pool.zfs.copyOutputTo(
-        request.token().isEmpty()
+        request.resumeToken().isEmpty()
             ? newSendArguments(request)
-            : resumeSendArguments(request.token()),
+            : resumeSendArguments(request.resumeToken()),
         to);
   }
 
@@ -93,10 +93,10 @@ final class ZfsOffer implements SnapshotOffer {
       // send incremental streams back to this host after a failover.
       send.add("-L");
     }
-    if (!request.base().isEmpty()) {
+    if (!request.baseSnapshotId().isEmpty()) {
       SnapshotOrBookmark base =
           incrementalBaseCandidates(part)
-              .filter(each -> each.guid().equals(request.base()))
+              .filter(each -> each.guid().equals(request.baseSnapshotId()))
               .findFirst()
               .orElseThrow(
                   () ->

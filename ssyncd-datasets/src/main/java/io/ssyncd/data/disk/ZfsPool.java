@@ -76,8 +76,8 @@ final class ZfsPool {
   ZfsPool(Dataset set, FileSystemCommand zfs, ZfsMountTable mounts) {
     this.mounts = mounts;
     this.zfs = zfs;
-    this.live = set.live();
-    this.copies = set.copies();
+    this.live = set.liveLocation();
+    this.copies = set.replicaLocation();
     this.replica = copies + "/" + set.name();
     this.incoming = replica + ".incoming";
     this.copyNames = new PreservedCopyNames(set.name());
@@ -115,8 +115,8 @@ final class ZfsPool {
     return known;
   }
 
-  String getProperty(String property, String of) throws IOException {
-    return cachedQuery("get", "-Hp", "-o", "value", property, of).get(0);
+  String getProperty(String property, String datasetName) throws IOException {
+    return cachedQuery("get", "-Hp", "-o", "value", property, datasetName).get(0);
   }
 
   /** Returns the output of a read-only {@code zfs} command, from the cache if possible. */
@@ -190,8 +190,10 @@ final class ZfsPool {
   }
 
   /** Returns the bytes written to a dataset or snapshot since a snapshot. OpenZFS only. */
-  long bytesWrittenSince(String since, String of) throws IOException {
-    return Long.parseLong(getProperty("written" + since.substring(since.indexOf('@')), of));
+  long bytesWrittenSince(String baseSnapshot, String datasetOrSnapshot) throws IOException {
+    return Long.parseLong(
+        getProperty(
+            "written" + baseSnapshot.substring(baseSnapshot.indexOf('@')), datasetOrSnapshot));
   }
 
   /**
@@ -247,13 +249,13 @@ final class ZfsPool {
                         name.substring(top.length()),
                         its.requireValue("guid"),
                         its.values(),
-                        its.own(),
+                        its.localPropertyNames(),
                         parseSnapshotsOrBookmarks(all, name + "@"),
                         parseSnapshotsOrBookmarks(all, name + "#"))));
     return parts;
   }
 
-  private record ZfsPropertyValues(Map<String, String> values, Set<String> own) {
+  private record ZfsPropertyValues(Map<String, String> values, Set<String> localPropertyNames) {
     String requireValue(String name) {
       return Objects.requireNonNull(values.get(name), name);
     }
@@ -273,7 +275,7 @@ final class ZfsPool {
         its.values().put(fields[1], fields[2]);
       }
       if (fields[3].equals("local") || fields[3].equals("received")) {
-        its.own().add(fields[1]);
+        its.localPropertyNames().add(fields[1]);
       }
     }
     return all;
@@ -295,7 +297,7 @@ final class ZfsPool {
                       !its.values().getOrDefault("userrefs", "0").equals("0")));
             });
     marks.removeIf(each -> each.name().endsWith("@" + PROBE_SNAPSHOT));
-    marks.sort(Comparator.comparingLong(SnapshotOrBookmark::transaction));
+    marks.sort(Comparator.comparingLong(SnapshotOrBookmark::creationTxg));
     return marks;
   }
 

@@ -42,9 +42,9 @@ final class ZfsPreservedCopies {
   }
 
   /**
-   * Returns the names of the copies that are kept for the operator, in the form that {@link #drop}
-   * accepts. Child datasets that were deleted on the leader are omitted if ssyncd will prune them
-   * automatically.
+   * Returns the names of the copies that are kept for the operator, in the form that {@link
+   * #destroyPreservedCopy} accepts. Child datasets that were deleted on the leader are omitted if
+   * ssyncd will prune them automatically.
    */
   List<String> names() throws IOException {
     List<String> names = new ArrayList<>();
@@ -64,13 +64,14 @@ final class ZfsPreservedCopies {
    * {@code @www.lost-7}. ssyncd neither replicates nor prunes snapshots with such names. The
    * snapshot is renamed on the child datasets first, and on the top-level dataset last.
    */
-  void preserveSnapshots(List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failed)
+  void preserveSnapshots(
+      List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof invalidProof)
       throws IOException {
     String copyName =
         pool.copyNames.newUnreplicatedCopyName(name.epoch(), pool.usedPreservedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
-        failed,
+        invalidProof,
         copyName);
     for (int i = tree.size() - 1; i >= 0; i--) {
       ZfsDatasetInfo part = tree.get(i);
@@ -123,7 +124,7 @@ final class ZfsPreservedCopies {
   }
 
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
-  List<String> drop(String name, boolean dryRun) throws IOException {
+  List<String> destroyPreservedCopy(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
     SafeToDeleteProof proof = SafeToDeleteProof.forOperatorDrop(pool.copyNames, name);
     proof.requireValid();
@@ -148,8 +149,8 @@ final class ZfsPreservedCopies {
       for (Mount mount : pool.mounts.read()) {
         proof =
             proof.invalidatedBy(
-                Path.of(mount.point()).startsWith(files.get()),
-                "a file system is mounted at " + mount.point());
+                Path.of(mount.mountPoint()).startsWith(files.get()),
+                "a file system is mounted at " + mount.mountPoint());
       }
       proof.requireValid();
     }

@@ -140,22 +140,24 @@ final class ZfsReplicaRestructurer {
    * runs {@code zfs promote} on each clone, so that the clone takes over that snapshot and all
    * earlier ones, and can receive incremental streams.
    */
-  private void cloneReplicaAtGeneration(String old, GenerationName at) throws IOException {
-    for (ZfsDatasetInfo part : pool.listTree(old)) {
+  private void cloneReplicaAtGeneration(String formerReplicaName, GenerationName generation)
+      throws IOException {
+    for (ZfsDatasetInfo part : pool.listTree(formerReplicaName)) {
       String clone = pool.replica + part.path();
-      if (part.snapshot(at).isEmpty() || !pool.exists(clone.substring(0, clone.lastIndexOf('/')))) {
+      if (part.snapshot(generation).isEmpty()
+          || !pool.exists(clone.substring(0, clone.lastIndexOf('/')))) {
         continue;
       }
       if (!pool.exists(clone)) {
         List<String> command = new ArrayList<>(List.of("clone"));
         part.replicaProperties()
             .forEach((name, value) -> command.addAll(List.of("-o", name + "=" + value)));
-        command.addAll(List.of(part.snapshotName(at), clone));
+        command.addAll(List.of(part.snapshotName(generation), clone));
         zfs.run(command);
       }
       zfs.run("promote", clone);
     }
-    for (ZfsDatasetInfo part : pool.listTree(old)) {
+    for (ZfsDatasetInfo part : pool.listTree(formerReplicaName)) {
       if (pool.exists(pool.replica + part.path())) {
         new ZfsHostPropertyCopier(zfs).transferProperties(part.name(), pool.replica + part.path());
       }

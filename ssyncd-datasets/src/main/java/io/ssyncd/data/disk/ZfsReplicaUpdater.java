@@ -55,7 +55,7 @@ final class ZfsReplicaUpdater {
   private final ZfsCleanup deletion;
   private final GenerationName name;
   private final SnapshotOffer from;
-  private final List<SnapshotOffer.Part> offered;
+  private final List<SnapshotOffer.DatasetOrSubvolume> offered;
   private final long epoch;
 
   /**
@@ -68,12 +68,15 @@ final class ZfsReplicaUpdater {
   /**
    * The planned transfer of one offered dataset.
    *
-   * @param into the name of the receiving dataset
+   * @param receivingDatasetName the name of the receiving dataset
    * @param target the existing receiving dataset; null if it is new
-   * @param base the GUID of the incremental base snapshot; empty for a full transfer
+   * @param baseSnapshotGuid the GUID of the incremental base snapshot; empty for a full transfer
    */
   private record Transfer(
-      SnapshotOffer.Part part, String into, @Nullable ZfsDatasetInfo target, String base) {}
+      SnapshotOffer.DatasetOrSubvolume part,
+      String receivingDatasetName,
+      @Nullable ZfsDatasetInfo target,
+      String baseSnapshotGuid) {}
 
   ZfsReplicaUpdater(ZfsPool pool, GenerationName name, SnapshotOffer from, long epoch) {
     this.pool = pool;
@@ -91,7 +94,7 @@ final class ZfsReplicaUpdater {
       try {
         attemptPull();
         return;
-      } catch (ZfsStreamReceiver.SnapshotRaceException e) {
+      } catch (ZfsStreamReceiver.ConcurrentSnapshotException e) {
         if (attempt == MAX_ATTEMPTS) {
           throw e;
         }
@@ -199,29 +202,31 @@ final class ZfsReplicaUpdater {
         .filter(part -> !needsFullCopy.contains(part.name()))
         .forEach(part -> part.managedSnapshots().forEach(each -> byGuid.put(each.guid(), part)));
     List<Transfer> transfers = new ArrayList<>();
-    for (SnapshotOffer.Part part : offered) {
+    for (SnapshotOffer.DatasetOrSubvolume part : offered) {
       transfers.add(planTransfer(part, byGuid));
     }
     if (!replicaTree.isEmpty()
         && transfers.get(0).target() == null
-        && offered.get(0).bases().isEmpty()) {
+        && offered.get(0).incrementalBaseIds().isEmpty()) {
       checkPreservedReplicaLimit();
     }
     boolean inPlace =
         incoming.isEmpty()
             && replicaTree.size() == offered.size()
             && transfers.stream()
-                .allMatch(each -> each.into().equals(pool.replica + each.part().path()));
+                .allMatch(
+                    each -> each.receivingDatasetName().equals(pool.replica + each.part().path()));
     if (!inPlace && incoming.isEmpty()) {
       zfs.run("create", pool.incoming);
     }
     receiveConcurrently(transfers.subList(1, transfers.size()));
     receive(transfers.get(0));
-    Map<String, SnapshotOffer.Part> received =
-        transfers.stream().collect(Collectors.toMap(Transfer::into, Transfer::part));
+    Map<String, SnapshotOffer.DatasetOrSubvolume> received =
+        transfers.stream()
+            .collect(Collectors.toMap(Transfer::receivingDatasetName, Transfer::part));
     Map<String, String> targetPaths = new TreeMap<>();
     for (ZfsDatasetInfo part : inPlace ? replicaTree : listReplicaAndStagedDatasets(pool)) {
-      SnapshotOffer.Part original = received.get(part.name());
+      SnapshotOffer.DatasetOrSubvolume original = received.get(part.name());
       if (original != null) {
         setProperties(part, original.properties());
         targetPaths.put(part.name(), original.path());
@@ -256,9 +261,10 @@ final class ZfsReplicaUpdater {
    *
    * @param targetPaths maps each dataset's current name to its path in the replica
    */
-  private void transferHostProperties(List<ZfsDatasetInfo> old, Map<String, String> targetPaths)
+  private void transferHostProperties(
+      List<ZfsDatasetInfo> previousReplicaDatasets, Map<String, String> targetPaths)
       throws IOException {
-    for (ZfsDatasetInfo part : old) {
+    for (ZfsDatasetInfo part : previousReplicaDatasets) {
       for (Map.Entry<String, String> targetPath : targetPaths.entrySet()) {
         if (!targetPaths.containsKey(part.name())
             && targetPath.getKey().startsWith(pool.incoming + "/")
@@ -288,10 +294,11 @@ final class ZfsReplicaUpdater {
     return pool.listTree(pool.replica);
   }
 
-  private Transfer planTransfer(SnapshotOffer.Part part, Map<String, ZfsDatasetInfo> byGuid)
+  private Transfer planTransfer(
+      SnapshotOffer.DatasetOrSubvolume part, Map<String, ZfsDatasetInfo> byGuid)
       throws IOException {
     List<ZfsDatasetInfo> related =
-        Stream.concat(Stream.of(part.id()), part.bases().stream())
+        Stream.concat(Stream.of(part.id()), part.incrementalBaseIds().stream())
             .map(byGuid::get)
             .filter(Objects::nonNull)
             .distinct()
@@ -309,9 +316,9 @@ final class ZfsReplicaUpdater {
   }
 
   private static Optional<SnapshotOrBookmark> newestCommonSnapshot(
-      ZfsDatasetInfo own, SnapshotOffer.Part other) {
-    return own.managedSnapshots().stream()
-        .filter(each -> other.canUpdateIncrementallyFrom(each.guid()))
+      ZfsDatasetInfo localDataset, SnapshotOffer.DatasetOrSubvolume offeredDataset) {
+    return localDataset.managedSnapshots().stream()
+        .filter(each -> offeredDataset.canUpdateIncrementallyFrom(each.guid()))
         .reduce((older, newer) -> newer);
   }
 
@@ -351,7 +358,7 @@ final class ZfsReplicaUpdater {
   }
 
   private void receive(Transfer transfer) throws IOException {
-    if (transfer.base().equals(transfer.part().id())) {
+    if (transfer.baseSnapshotGuid().equals(transfer.part().id())) {
       return;
     }
     try {
@@ -359,15 +366,16 @@ final class ZfsReplicaUpdater {
           new ZfsStreamReceiver(
               pool,
               from,
-              new SnapshotOffer.StreamRequest(transfer.part().path(), transfer.base(), ""));
+              new SnapshotOffer.StreamRequest(
+                  transfer.part().path(), transfer.baseSnapshotGuid(), ""));
       if (transfer.target() == null) {
-        receive.receiveFull(transfer.into());
+        receive.receiveFull(transfer.receivingDatasetName());
       } else {
         receive.receiveIncremental(transfer.target());
       }
     } catch (DatasetException e) {
       if (String.valueOf(e.getMessage()).contains("stream requires -L")) {
-        needsFullCopy.add(transfer.into());
+        needsFullCopy.add(transfer.receivingDatasetName());
       }
       throw e;
     }

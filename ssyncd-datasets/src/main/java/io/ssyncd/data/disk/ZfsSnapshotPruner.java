@@ -35,7 +35,7 @@ final class ZfsSnapshotPruner {
   private final Set<String> origins;
 
   /** A new snapshot whose data was found to equal that of the previous snapshot, {@code base}. */
-  record UnchangedSnapshot(GenerationName name, GenerationName base) {}
+  record UnchangedSnapshot(GenerationName name, GenerationName identicalPreviousSnapshot) {}
 
   /**
    * Creates a pruning run. The caller must have just invalidated the pool's cached listings, so
@@ -55,7 +55,8 @@ final class ZfsSnapshotPruner {
    * Destroys the obsolete snapshot generations, and leaves bookmarks for those that other members
    * need as incremental bases. See {@link io.ssyncd.data.DatasetDriver#pruneSnapshots}.
    */
-  void run(Set<GenerationName> obsolete, Set<GenerationName> bases) throws IOException {
+  void pruneSnapshots(Set<GenerationName> obsolete, Set<GenerationName> incrementalBasesToBookmark)
+      throws IOException {
     if (tree.isEmpty()) {
       return;
     }
@@ -70,7 +71,7 @@ final class ZfsSnapshotPruner {
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
         SafeToDeleteProof proof = deletionProofFor(name);
         if (proof.isValid()) {
-          destroy(name, proof, bases.contains(name) && pool.isOpenZfs());
+          destroy(name, proof, incrementalBasesToBookmark.contains(name) && pool.isOpenZfs());
         } else {
           new ZfsPreservedCopies(pool).preserveSnapshots(tree, name, proof);
         }
@@ -78,7 +79,10 @@ final class ZfsSnapshotPruner {
     }
     for (SnapshotOrBookmark bookmark :
         tree.stream().flatMap(part -> part.bookmarks().stream()).toList()) {
-      if (bookmark.generation().filter(name -> !bases.contains(name)).isPresent()) {
+      if (bookmark
+          .generation()
+          .filter(name -> !incrementalBasesToBookmark.contains(name))
+          .isPresent()) {
         pool.zfs.destroy(
             SafeToDeleteProof.forBookmark(bookmark.name()), "destroy", bookmark.name());
       }
@@ -101,7 +105,7 @@ final class ZfsSnapshotPruner {
 
   private SafeToDeleteProof deletionProofFor(GenerationName name) {
     if (duplicate != null && duplicate.name().equals(name)) {
-      GenerationName base = duplicate.base();
+      GenerationName base = duplicate.identicalPreviousSnapshot();
       return SafeToDeleteProof.forDataEqualToSnapshot(
           name.snapshotName(),
           tree.stream()
@@ -199,8 +203,8 @@ final class ZfsSnapshotPruner {
     }
   }
 
-  private static Set<GenerationName> collectGenerationNames(List<ZfsDatasetInfo> parts) {
-    return parts.stream()
+  private static Set<GenerationName> collectGenerationNames(List<ZfsDatasetInfo> datasets) {
+    return datasets.stream()
         .flatMap(part -> part.snapshots().stream())
         .flatMap(each -> each.generation().stream())
         .collect(Collectors.toCollection(HashSet::new));

@@ -43,10 +43,10 @@ final class ZfsStreamReceiver {
    * Thrown if another tool took a snapshot just before the stream ended. A retry suffices; no full
    * copy is needed.
    */
-  static final class SnapshotRaceException extends IOException {
+  static final class ConcurrentSnapshotException extends IOException {
     private static final long serialVersionUID = 1;
 
-    SnapshotRaceException(String dataset, DatasetException cause) {
+    ConcurrentSnapshotException(String dataset, DatasetException cause) {
       super(
           "another tool took a snapshot of " + dataset + " just as a transfer was finishing",
           cause);
@@ -99,7 +99,7 @@ final class ZfsStreamReceiver {
       }
       if (snapshotsAtStreamEnd != null
           && !snapshotsAtStreamEnd.containsAll(listSnapshotNames(target))) {
-        throw new SnapshotRaceException(target.name(), e);
+        throw new ConcurrentSnapshotException(target.name(), e);
       }
       throw e;
     }
@@ -112,7 +112,7 @@ final class ZfsStreamReceiver {
    */
   private void destroyNewSnapshots(ZfsDatasetInfo target) throws IOException {
     List<SnapshotOrBookmark> earlier =
-        request.token().isEmpty() ? target.snapshots() : target.managedSnapshots();
+        request.resumeToken().isEmpty() ? target.snapshots() : target.managedSnapshots();
     Set<String> known = earlier.stream().map(SnapshotOrBookmark::name).collect(Collectors.toSet());
     String base = target.managedSnapshots().get(target.managedSnapshots().size() - 1).name();
     List<String> present = listSnapshotNames(target);

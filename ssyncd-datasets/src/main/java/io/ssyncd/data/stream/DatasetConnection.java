@@ -117,9 +117,9 @@ final class DatasetConnection {
     }
   }
 
-  private void writeChunk(byte[] bytes, int from, int length) throws IOException {
+  private void writeChunk(byte[] bytes, int offset, int length) throws IOException {
     out.writeInt(requireValidLength(length));
-    out.write(bytes, from, length);
+    out.write(bytes, offset, length);
     out.flush();
     lastActivityNanos = System.nanoTime();
   }

@@ -46,7 +46,7 @@ class DatasetCatalogueTest {
     for (int minute = 2; minute <= minutes; minute++) {
       now =
           now.withNewest(generationAt(minute))
-              .afterRetention(
+              .withRetentionPolicyApplied(
                   config,
                   List.of(new ClusterLink.Member("b", false, false, false, false)),
                   minute * MINUTE);
@@ -84,7 +84,7 @@ class DatasetCatalogueTest {
 
   @Test
   void prunesBaseSnapshotWhenMemberIsUnreachableForTooLong() {
-    DatasetCatalogue held = STARTED.withReplicaReport("b", generationAt(1), null, MINUTE);
+    DatasetCatalogue held = STARTED.withUpdatedReplicaState("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())
         .hasSize(64)
@@ -98,7 +98,7 @@ class DatasetCatalogueTest {
   void keepsGenerationThatIsBeingTransferred() {
     assertThat(
             catalogueAfterMinutes(
-                    9, STARTED.withReplicaReport("b", null, generationAt(1), MINUTE), NEWEST)
+                    9, STARTED.withUpdatedReplicaState("b", null, generationAt(1), MINUTE), NEWEST)
                 .generations())
         .containsExactly(generationAt(1), generationAt(9));
   }
@@ -109,7 +109,7 @@ class DatasetCatalogueTest {
 
     assertThat(
             STARTED
-                .withReplicaReport("b", generationAt(1), null, MINUTE)
+                .withUpdatedReplicaState("b", generationAt(1), null, MINUTE)
                 .withNewest(still)
                 .newestHeldBy("b"))
         .isEqualTo(still);
@@ -120,13 +120,13 @@ class DatasetCatalogueTest {
     DatasetCatalogue before =
         STARTED
             .withNewest(generationAt(2))
-            .withReplicaReport("b", generationAt(1), generationAt(2), 0)
-            .withReplicaReport("c", generationAt(2), null, 0);
+            .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 0)
+            .withUpdatedReplicaState("c", generationAt(2), null, 0);
 
-    DatasetCatalogue next = before.afterTakeover(8, "b", "other", generationAt(1), 2 * MINUTE);
+    DatasetCatalogue next = before.afterFailover(8, "b", "other", generationAt(1), 2 * MINUTE);
 
     assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
-    assertThat(next.ancestorsOfLiveDataset()).containsOnly(generationAt(1));
+    assertThat(next.snapshotsInLiveDatasetHistory()).containsOnly(generationAt(1));
     assertThat(next.replicas()).containsOnlyKeys("a", "c");
     assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
   }
@@ -137,7 +137,7 @@ class DatasetCatalogueTest {
     DatasetCatalogue next =
         STARTED
             .withNewest(generationAt(2))
-            .withReplicaReport("b", generationAt(1), generationAt(2), 5);
+            .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 5);
     byte[] first = DatasetCatalogueTable.encodeEntry("www", null, STARTED);
     byte[] second = DatasetCatalogueTable.encodeEntry("www", STARTED, next);
 

@@ -17,8 +17,8 @@ class FullCopyFallbackTest {
   private static final SnapshotOffer OFFER =
       new SnapshotOffer() {
         @Override
-        public List<Part> parts() {
-          return List.of(new Part("", "new", List.of("old"), Map.of()));
+        public List<DatasetOrSubvolume> parts() {
+          return List.of(new DatasetOrSubvolume("", "new", List.of("old"), Map.of()));
         }
 
         @Override

@@ -36,8 +36,8 @@ class LocalDatasetTest {
   private static final SnapshotOffer OFFER =
       new SnapshotOffer() {
         @Override
-        public List<Part> parts() {
-          return List.of(new Part("", "new", List.of("old"), Map.of()));
+        public List<DatasetOrSubvolume> parts() {
+          return List.of(new DatasetOrSubvolume("", "new", List.of("old"), Map.of()));
         }
 
         @Override
@@ -59,7 +59,7 @@ class LocalDatasetTest {
                 getClass().getClassLoader(),
                 new Class<?>[] {DatasetDriver.class},
                 (proxy, method, arguments) -> {
-                  bases.add(((SnapshotOffer) arguments[1]).parts().get(0).bases());
+                  bases.add(((SnapshotOffer) arguments[1]).parts().get(0).incrementalBaseIds());
                   throw failure;
                 });
     LocalDataset local = new LocalDataset("www", disk, CONFIG);

@@ -23,7 +23,7 @@ class ReplicaAgeCheckTest {
   private final ReplicaAgeCheck age = new ReplicaAgeCheck(Duration.ofMinutes(1));
   private DatasetCatalogue catalogue =
       new DatasetCatalogue(7, "a", "id", "", List.of(generation(1, 0)), new TreeMap<>())
-          .withReplicaReport("b", generation(1, 0), null, 0);
+          .withUpdatedReplicaState("b", generation(1, 0), null, 0);
   private long pulled;
   private boolean failing;
 
@@ -40,7 +40,7 @@ class ReplicaAgeCheckTest {
   }
 
   private void completeTransfer() {
-    catalogue = catalogue.withReplicaReport("b", catalogue.newest(), null, 0);
+    catalogue = catalogue.withUpdatedReplicaState("b", catalogue.newest(), null, 0);
   }
 
   @Test

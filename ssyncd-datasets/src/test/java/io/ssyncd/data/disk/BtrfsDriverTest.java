@@ -27,14 +27,14 @@ class BtrfsDriverTest extends DriverContract {
 
   @Test
   void detectsThatDatasetIsUnchangedWithoutTakingSnapshot() throws IOException {
-    assertThat(a.driver.mayHaveChanged(generation(1))).isFalse();
+    assertThat(a.driver.mayHaveChangedSinceSnapshot(generation(1))).isFalse();
   }
 
   @Test
   void keepsNestedSubvolumesUntilOperatorDropsThem() throws IOException {
     a.host.run("btrfs", "subvolume", "create", a.file("nested").toString()).assertSuccess();
     a.write("nested/text", "in no snapshot");
-    assertThat(a.driver.diskStatus().unreplicated())
+    assertThat(a.driver.diskStatus().unreplicatedPaths())
         .singleElement()
         .asString()
         .endsWith("/" + a.set.name() + "/nested");
@@ -218,7 +218,7 @@ class BtrfsDriverTest extends DriverContract {
   @CsvSource({"'',true", "/..,true", "/my\\040share,true", "-other,false"})
   void formerLiveSubvolumeIsPreservedIfExportedOverNfs(String suffix, boolean kept)
       throws IOException {
-    Path export = Path.of(a.set.live() + suffix).normalize();
+    Path export = Path.of(a.set.liveLocation() + suffix).normalize();
     Files.writeString(a.nfsExports(), export + "\t10.0.0.0/8(rw,sync,no_subtree_check)\n");
 
     a.stepDown(2);
@@ -287,10 +287,10 @@ class BtrfsDriverTest extends DriverContract {
   @Test
   void failoverSavesExistingDirectoryWhenReplicasAreInAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
-    Path copies = Path.of(b.set.live()).resolveSibling("own" + b.set.name());
+    Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);
     b.pull(a, 1);
-    assertThat(b.driver.diskStatus().strayPaths()).containsExactly(b.set.live());
+    assertThat(b.driver.diskStatus().strayPaths()).containsExactly(b.set.liveLocation());
 
     b.goLive(1);
 
@@ -314,14 +314,17 @@ class BtrfsDriverTest extends DriverContract {
     b.driver.dropPreservedCopy(b.set.name() + ".lost-7", false);
 
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
-    assertThat(Path.of(b.set.live() + "-target", "text")).hasContent("kept");
+    assertThat(Path.of(b.set.liveLocation() + "-target", "text")).hasContent("kept");
   }
 
   @Test
   void reportsAnImmutableDirectoryAtTheLivePath() throws IOException {
-    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().promotionBlockers()).isEmpty();
     b.sh("mkdir $1; chattr +i $1");
-    assertThat(b.driver.diskStatus().obstacles()).singleElement().asString().contains("immutable");
+    assertThat(b.driver.diskStatus().promotionBlockers())
+        .singleElement()
+        .asString()
+        .contains("immutable");
   }
 
   /**
@@ -329,7 +332,7 @@ class BtrfsDriverTest extends DriverContract {
    * name prefix.
    */
   private static List<String> copyNameSuffixes(TestDisk disk) throws IOException {
-    return BtrfsPreservedCopies.listEntryNames(Path.of(disk.set.copies())).stream()
+    return BtrfsPreservedCopies.listEntryNames(Path.of(disk.set.replicaLocation())).stream()
         .filter(name -> name.matches(disk.set.name() + "[.@].*"))
         .map(name -> name.substring(disk.set.name().length()))
         .toList();

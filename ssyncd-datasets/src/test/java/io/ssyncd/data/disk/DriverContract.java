@@ -103,7 +103,7 @@ abstract class DriverContract {
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
 
     Files.delete(a.file("text"));
-    assertThat(a.driver.mayHaveChanged(generation(1))).isTrue();
+    assertThat(a.driver.mayHaveChangedSinceSnapshot(generation(1))).isTrue();
     assertThat(a.driver.takeSnapshot(generation(2), generation(1))).isBetween(1L, LARGE / 10L);
     a.write("more", "y".repeat(LARGE));
     assertThat(a.driver.takeSnapshot(generation(3), generation(2)))

@@ -53,7 +53,7 @@ final class TestDisk {
 
   TestDisk(DataHost host, Dataset.FileSystem kind, String name) throws IOException {
     this.host = host;
-    Path top = host.pathFromOutside(host.mountPoint());
+    Path top = host.toPathOutsideMountNamespace(host.mountPoint());
     if (kind == Dataset.FileSystem.ZFS) {
       set = new Dataset(name, kind, "tank/" + name, "tank/copies");
     } else {
@@ -74,7 +74,7 @@ final class TestDisk {
   Step duringStream = () -> {};
 
   void useCopies(Path copies) {
-    set = new Dataset(set.name(), set.fileSystem(), set.live(), copies.toString());
+    set = new Dataset(set.name(), set.fileSystem(), set.liveLocation(), copies.toString());
     driver = open();
   }
 
@@ -119,7 +119,9 @@ final class TestDisk {
         };
     return isZfs()
         ? new ZfsDriver(
-            set, program, new ZfsMountTable(host.pathFromOutside(Path.of("/")).getParent()))
+            set,
+            program,
+            new ZfsMountTable(host.toPathOutsideMountNamespace(Path.of("/")).getParent()))
         : new BtrfsDriver(set, program, quarantine, nfsExports());
   }
 
@@ -180,9 +182,9 @@ final class TestDisk {
 
   void create() {
     if (isZfs()) {
-      zfs("create", set.live());
+      zfs("create", set.liveLocation());
     } else {
-      host.run("btrfs", "subvolume", "create", set.live()).assertSuccess();
+      host.run("btrfs", "subvolume", "create", set.liveLocation()).assertSuccess();
     }
   }
 
@@ -194,7 +196,7 @@ final class TestDisk {
   }
 
   Path file(String path) {
-    return host.pathFromOutside(host.mountPoint()).resolve(set.name()).resolve(path);
+    return host.toPathOutsideMountNamespace(host.mountPoint()).resolve(set.name()).resolve(path);
   }
 
   /**
@@ -203,12 +205,12 @@ final class TestDisk {
    */
   Path fileInCopy(String name, String path) {
     if (!isZfs()) {
-      return Path.of(set.copies(), name, path);
+      return Path.of(set.replicaLocation(), name, path);
     }
     Path at = host.mountPoint().resolve("look-" + name);
-    zfs("set", "mountpoint=" + at, set.copies() + "/" + name);
-    zfs("mount", set.copies() + "/" + name);
-    return host.pathFromOutside(at).resolve(path);
+    zfs("set", "mountpoint=" + at, set.replicaLocation() + "/" + name);
+    zfs("mount", set.replicaLocation() + "/" + name);
+    return host.toPathOutsideMountNamespace(at).resolve(path);
   }
 
   void write(String path, String text) throws IOException {
@@ -231,13 +233,13 @@ final class TestDisk {
    */
   void pull(TestDisk from, int number, Predicate<SnapshotOffer.StreamRequest> breaks)
       throws IOException {
-    SnapshotOffer offer = from.driver.createOffer(generation(number));
+    SnapshotOffer offer = from.driver.offerSnapshotForTransfer(generation(number));
     pulledBytes.set(0);
-    driver.pull(
+    driver.pullSnapshot(
         generation(number),
         new SnapshotOffer() {
           @Override
-          public List<Part> parts() {
+          public List<DatasetOrSubvolume> parts() {
             return offer.parts();
           }
 
@@ -265,8 +267,8 @@ final class TestDisk {
   }
 
   void goLive(int number) throws IOException {
-    String id = driver.prepareToGoLive(generation(number), EPOCH);
-    driver.goLive(EPOCH);
-    assertThat(driver.liveId()).isEqualTo(id);
+    String id = driver.prepareToPromoteReplica(generation(number), EPOCH);
+    driver.makeAvailableToApplications(EPOCH);
+    assertThat(driver.liveDatasetId()).isEqualTo(id);
   }
 }

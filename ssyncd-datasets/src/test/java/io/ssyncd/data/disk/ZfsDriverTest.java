@@ -33,7 +33,7 @@ class ZfsDriverTest extends DriverContract {
    */
   private DatasetSnapshot createAndReplicateChildren(String... paths) throws IOException {
     for (String path : paths) {
-      a.zfs("create", a.set.live() + "/" + path);
+      a.zfs("create", a.set.liveLocation() + "/" + path);
       a.write(path + "/text", path);
       a.write(path + "/large", "x".repeat(LARGE));
     }
@@ -57,7 +57,9 @@ class ZfsDriverTest extends DriverContract {
     b.pull(a, 2);
     assertThat(b.driver.snapshots()).containsExactly(first, second);
 
-    b.zfs("destroy", b.set.copies() + "/" + b.set.name() + "@" + first.name().snapshotName());
+    b.zfs(
+        "destroy",
+        b.set.replicaLocation() + "/" + b.set.name() + "@" + first.name().snapshotName());
     b.driver.beginReplicationCycle();
     assertThat(b.driver.snapshots()).containsExactly(second);
   }
@@ -65,12 +67,12 @@ class ZfsDriverTest extends DriverContract {
   @Test
   void replicatesRenamedDeletedAndRecreatedChildrenDespiteCrashes() throws IOException {
     DatasetSnapshot second = createAndReplicateChildren("p", "p/deep one", "q");
-    String live = a.set.live();
+    String live = a.set.liveLocation();
     a.driver.takeOffline(EPOCH);
     a.zfs("destroy", "-r", live + "/q");
     a.zfs("rename", live + "/p/deep one", live + "/q");
     a.zfs("rename", live + "/p", live + "/q/p");
-    a.driver.goLive(EPOCH);
+    a.driver.makeAvailableToApplications(EPOCH);
     a.zfs("create", live + "/p");
     a.write("p/text", "new");
     assertThat(a.driver.snapshots()).doesNotContain(second);
@@ -80,7 +82,11 @@ class ZfsDriverTest extends DriverContract {
             b.runWithCrashAfterEachCommand(
                 () -> {
                   assertThat(b.driver.snapshots()).containsAnyOf(second, third);
-                  b.pull(a, 3, request -> request.base().isEmpty() && !request.path().equals("/p"));
+                  b.pull(
+                      a,
+                      3,
+                      request ->
+                          request.baseSnapshotId().isEmpty() && !request.path().equals("/p"));
                 }))
         .isGreaterThan(10);
 
@@ -101,7 +107,7 @@ class ZfsDriverTest extends DriverContract {
   void failoverDiscardsChildDatasetChangesOfIncompleteTransfer() throws IOException {
     createAndReplicateChildren("p");
     a.write("p/text", "ahead");
-    a.zfs("create", a.set.live() + "/new");
+    a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
@@ -137,9 +143,10 @@ class ZfsDriverTest extends DriverContract {
     a.snapshot(3);
     b.pull(a, 3);
     DatasetSnapshot fourth = a.snapshot(4);
-    a.zfs("destroy", "-r", a.set.live() + "@ssyncd-7-3");
+    a.zfs("destroy", "-r", a.set.liveLocation() + "@ssyncd-7-3");
 
-    b.runWithCrashAfterEachCommand(() -> b.pull(a, 4, request -> request.base().isEmpty()));
+    b.runWithCrashAfterEachCommand(
+        () -> b.pull(a, 4, request -> request.baseSnapshotId().isEmpty()));
 
     assertThat(b.driver.snapshots()).contains(fourth);
     assertThat(b.zfs("list", "-t", "snapshot")).contains(b.set.name() + ".lost-7/p@ssyncd-7-3");
@@ -147,7 +154,7 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void preservesManualWritesToReplica() throws IOException {
-    String copy = b.set.copies() + "/" + b.set.name();
+    String copy = b.set.replicaLocation() + "/" + b.set.name();
     b.zfs("set", "readonly=off", copy);
     Files.writeString(b.fileInCopy(b.set.name(), "text"), "by hand");
     b.zfs("unmount", copy);
@@ -164,17 +171,17 @@ class ZfsDriverTest extends DriverContract {
   void replicatesMountPointAndKeepsThirdPartySnapshots() throws IOException {
     Path elsewhere = b.host.mountPoint().resolve("elsewhere");
     a.driver.takeOffline(EPOCH);
-    a.zfs("set", "mountpoint=" + elsewhere, a.set.live());
-    a.zfs("snapshot", a.set.live() + "@mine");
+    a.zfs("set", "mountpoint=" + elsewhere, a.set.liveLocation());
+    a.zfs("snapshot", a.set.liveLocation() + "@mine");
     a.snapshot(2);
 
     b.pull(a, 2);
     a.driver.pruneSnapshots(Set.of(generation(1)), Set.of());
 
-    assertThat(b.host.pathFromOutside(elsewhere).resolve("text")).doesNotExist();
+    assertThat(b.host.toPathOutsideMountNamespace(elsewhere).resolve("text")).doesNotExist();
     b.goLive(2);
-    assertThat(b.host.pathFromOutside(elsewhere).resolve("text")).hasContent("one");
-    assertThat(a.zfs("list", "-t", "snapshot")).contains(a.set.live() + "@mine");
+    assertThat(b.host.toPathOutsideMountNamespace(elsewhere).resolve("text")).hasContent("one");
+    assertThat(a.zfs("list", "-t", "snapshot")).contains(a.set.liveLocation() + "@mine");
   }
 
   @Test
@@ -266,10 +273,10 @@ class ZfsDriverTest extends DriverContract {
 
     b.runWithCrashAfterEachCommand(
         () -> {
-          if (b.driver.liveId() == null) {
-            b.driver.prepareToGoLive(generation(1), EPOCH);
+          if (b.driver.liveDatasetId() == null) {
+            b.driver.prepareToPromoteReplica(generation(1), EPOCH);
           }
-          b.driver.goLive(EPOCH);
+          b.driver.makeAvailableToApplications(EPOCH);
         });
 
     Path kept = b.host.mountPoint().resolve("." + preservedCopyName());
@@ -277,9 +284,9 @@ class ZfsDriverTest extends DriverContract {
     assertThat(b.driver.diskStatus().strayPaths()).isEmpty();
     assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     assertThat(b.driver.dropPreservedCopy(preservedCopyName(), true)).contains(kept.toString());
-    assertThat(b.host.pathFromOutside(kept).resolve("only-here")).hasContent("of b");
+    assertThat(b.host.toPathOutsideMountNamespace(kept).resolve("only-here")).hasContent("of b");
     b.driver.dropPreservedCopy(preservedCopyName(), false);
-    assertThat(b.host.pathFromOutside(kept)).doesNotExist();
+    assertThat(b.host.toPathOutsideMountNamespace(kept)).doesNotExist();
     assertThat(b.driver.diskStatus().preservedCopies()).isEmpty();
   }
 
@@ -288,9 +295,9 @@ class ZfsDriverTest extends DriverContract {
     a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
     b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
 
-    assertThat(a.driver.diskStatus().unreplicated())
+    assertThat(a.driver.diskStatus().unreplicatedPaths())
         .containsExactly(a.host.mountPoint() + "/" + a.set.name() + "/cache");
-    assertThat(b.driver.diskStatus().obstacles())
+    assertThat(b.driver.diskStatus().promotionBlockers())
         .singleElement()
         .asString()
         .contains("is mounted at");
@@ -298,27 +305,34 @@ class ZfsDriverTest extends DriverContract {
 
     a.set =
         new Dataset(
-            a.set.name(), a.set.fileSystem(), a.set.live(), a.set.copies(), List.of("cache"));
+            a.set.name(),
+            a.set.fileSystem(),
+            a.set.liveLocation(),
+            a.set.replicaLocation(),
+            List.of("cache"));
     // The call above serves only to restart the driver with the new configuration.
     a.endQuarantine();
-    assertThat(a.driver.diskStatus().unreplicated()).isEmpty();
+    assertThat(a.driver.diskStatus().unreplicatedPaths()).isEmpty();
     b.sh("umount $1");
-    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().promotionBlockers()).isEmpty();
   }
 
   @Test
   void mountpointNoneBlocksFailoverOnlyIfInheritedFromParentDataset() throws IOException {
     String above = "tank/unmounted-" + b.set.name();
     b.zfs("create", "-o", "mountpoint=none", above);
-    b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.copies());
-    b.useCopies(Path.of(b.set.copies()));
-    assertThat(b.driver.diskStatus().obstacles()).singleElement().asString().contains(above);
+    b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.replicaLocation());
+    b.useCopies(Path.of(b.set.replicaLocation()));
+    assertThat(b.driver.diskStatus().promotionBlockers())
+        .singleElement()
+        .asString()
+        .contains(above);
 
-    a.zfs("set", "mountpoint=none", a.set.live());
+    a.zfs("set", "mountpoint=none", a.set.liveLocation());
     a.snapshot(2);
     b.pull(a, 2);
 
-    assertThat(b.driver.diskStatus().obstacles()).isEmpty();
+    assertThat(b.driver.diskStatus().promotionBlockers()).isEmpty();
   }
 
   @Test
@@ -338,7 +352,7 @@ class ZfsDriverTest extends DriverContract {
     createAndReplicateChildren("p");
     b.zfs("snapshot", replicaNameOnB() + "/p@mine");
     b.driver.rollBackReplica(null, EPOCH);
-    String top = b.set.copies() + "/" + preservedCopyName();
+    String top = b.set.replicaLocation() + "/" + preservedCopyName();
 
     assertThat(b.driver.dropPreservedCopy(preservedCopyName(), true))
         .containsExactly(
@@ -358,7 +372,7 @@ class ZfsDriverTest extends DriverContract {
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + "/p");
 
-    b.driver.prepareToGoLive(generation(2), EPOCH);
+    b.driver.prepareToPromoteReplica(generation(2), EPOCH);
 
     assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     assertThat(b.fileInCopy(preservedCopyName() + "/p", "text")).hasContent("by hand");
@@ -366,9 +380,9 @@ class ZfsDriverTest extends DriverContract {
 
   @Test
   void failoverKeepsManualWritesToChildDatasetInStagingArea() throws IOException {
-    a.zfs("create", a.set.live() + "/new");
+    a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
-    String id = a.driver.createOffer(generation(2)).parts().get(1).id();
+    String id = a.driver.offerSnapshotForTransfer(generation(2)).parts().get(1).id();
     assertThatThrownBy(() -> b.pull(a, 2, request -> request.path().isEmpty()))
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + ".incoming/" + id);
@@ -384,7 +398,7 @@ class ZfsDriverTest extends DriverContract {
     createAndReplicateChildren("p");
     b.zfs("create", replicaNameOnB() + "/own");
     a.driver.takeOffline(EPOCH);
-    a.zfs("destroy", "-r", a.set.live() + "/p");
+    a.zfs("destroy", "-r", a.set.liveLocation() + "/p");
     a.snapshot(3);
     b.pull(a, 3);
     writeByHand(b.set.name() + ".gone-7");
@@ -403,7 +417,7 @@ class ZfsDriverTest extends DriverContract {
 
     a.driver.pruneSnapshots(Set.of(generation(2)), Set.of());
 
-    String kept = a.set.live() + "@" + preservedCopyName();
+    String kept = a.set.liveLocation() + "@" + preservedCopyName();
     assertThat(a.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     assertThat(a.driver.dropPreservedCopy(preservedCopyName(), false)).containsExactly(kept);
     assertThat(a.zfs("list", "-t", "snapshot")).doesNotContain(kept);
@@ -424,7 +438,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   private String replicaNameOnB() {
-    return b.set.copies() + "/" + b.set.name();
+    return b.set.replicaLocation() + "/" + b.set.name();
   }
 
   private String preservedCopyName() {
@@ -436,15 +450,15 @@ class ZfsDriverTest extends DriverContract {
    * unmounting it.
    */
   private void writeByHand(String name) throws IOException {
-    b.zfs("set", "canmount=noauto", b.set.copies() + "/" + name);
-    b.zfs("set", "readonly=off", b.set.copies() + "/" + name);
+    b.zfs("set", "canmount=noauto", b.set.replicaLocation() + "/" + name);
+    b.zfs("set", "readonly=off", b.set.replicaLocation() + "/" + name);
     Files.writeString(b.fileInCopy(name, "text"), "by hand");
-    b.zfs("unmount", b.set.copies() + "/" + name);
+    b.zfs("unmount", b.set.replicaLocation() + "/" + name);
   }
 
   @Test
   void refusesStreamRequestWithUnknownPathBaseOrResumeToken() throws IOException {
-    SnapshotOffer offer = a.driver.createOffer(generation(1));
+    SnapshotOffer offer = a.driver.offerSnapshotForTransfer(generation(1));
     for (SnapshotOffer.StreamRequest request :
         List.of(
             new SnapshotOffer.StreamRequest("/../copies", "", ""),

@@ -40,7 +40,7 @@ final class ConflictCopyDismisser {
 
   private static int reportedCopyCount(LocalFileSets sets, ClusterLink.Member member, String set) {
     FileSetMemberState state = sets.peerStates().stateOf(member, set);
-    return state == null ? 0 : state.displaced().count();
+    return state == null ? 0 : state.conflictCopies().count();
   }
 
   private static CompletableFuture<ConflictDismissalResult> dismissOnMember(

@@ -67,9 +67,9 @@ record ConflictCopyReport(int count, List<String> newest) {
           + each.copy();
     }
     String change =
-        each.undone().equals(UndoneChanges.DELETED)
+        each.undoneOwnerAndMode().equals(UndoneChanges.DELETED)
             ? "the deletion of " + each.path()
-            : "the change of " + each.path() + " to " + each.undone();
+            : "the change of " + each.path() + " to " + each.undoneOwnerAndMode();
     return change
         + " was undone because "
         + each.describeCause()

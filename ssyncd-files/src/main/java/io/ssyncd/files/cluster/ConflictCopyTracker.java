@@ -61,7 +61,7 @@ final class ConflictCopyTracker {
    * Deletes the conflict copies whose content is part of a successfully rolled-out version,
    * including versions that this member never installed.
    */
-  void deletePublishedCopies() {
+  void deleteCopiesContainedInRolledOutVersions() {
     reloadCopies();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
       return;

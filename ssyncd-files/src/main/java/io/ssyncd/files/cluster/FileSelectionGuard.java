@@ -56,7 +56,7 @@ final class FileSelectionGuard {
     if (set.only().isEmpty()) {
       return;
     }
-    Set<String> before = stateFile.membersWithSameSelection(own.selectionHash());
+    Set<String> before = stateFile.membersWithSameFileFilters(own.selectionHash());
     Set<String> agreed = new TreeSet<>();
     for (ClusterLink.Member member : otherMembersHoldingSet()) {
       if (peers.hasReported(member)
@@ -66,7 +66,7 @@ final class FileSelectionGuard {
       }
     }
     try {
-      stateFile.saveMembersWithSameSelection(own.selectionHash(), agreed);
+      stateFile.saveMembersWithSameFileFilters(own.selectionHash(), agreed);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -90,7 +90,7 @@ final class FileSelectionGuard {
       return "";
     }
     recordMatchingMembers();
-    Set<String> agreed = stateFile.membersWithSameSelection(own.selectionHash());
+    Set<String> agreed = stateFile.membersWithSameFileFilters(own.selectionHash());
     List<String> unknown =
         otherMembersHoldingSet().stream()
             .map(ClusterLink.Member::name)

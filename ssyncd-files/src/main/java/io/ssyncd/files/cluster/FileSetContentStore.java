@@ -87,9 +87,12 @@ final class FileSetContentStore {
     return blobs.has(manifest) && blobs.findMissing(load(manifest).contents()).isEmpty();
   }
 
-  private LoadedManifest cacheManifest(Hash manifest, Manifest read) {
+  private LoadedManifest cacheManifest(Hash manifest, Manifest decodedManifest) {
     LoadedManifest named =
-        new LoadedManifest(read, ManifestCodec.digestIgnoringTimes(read), read.contentHashes());
+        new LoadedManifest(
+            decodedManifest,
+            ManifestCodec.digestIgnoringTimes(decodedManifest),
+            decodedManifest.contentHashes());
     synchronized (loaded) {
       loaded.put(manifest, named);
     }
@@ -100,22 +103,23 @@ final class FileSetContentStore {
    * Stores a manifest and pins it, which protects it and its file contents from garbage collection.
    * The file set's previous pin for the same purpose is released.
    *
-   * @param use the purpose of the pin within the file set, such as the last scan
-   * @param tree stores the file contents and returns their manifest
+   * @param pinPurpose the purpose of the pin within the file set, such as the last scan
+   * @param storeContents stores the file contents and returns their manifest
    * @return the manifest's hash
    */
   <E extends Exception> Hash storeAndPin(
-      String set, String use, BlobStoringOperation<Manifest, E> tree) throws IOException, E {
+      String set, String pinPurpose, BlobStoringOperation<Manifest, E> storeContents)
+      throws IOException, E {
     return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
-          Manifest manifest = tree.run();
+          Manifest manifest = storeContents.run();
           byte[] bytes = ManifestCodec.encode(manifest);
           Hash hash = Hash.of(bytes);
           if (!blobs.has(hash)) {
             blobs.put(hash, new ByteArrayInputStream(bytes));
           }
           LoadedManifest unused = cacheManifest(hash, manifest);
-          pin(set, use, hash);
+          pin(set, pinPurpose, hash);
           return hash;
         });
   }
@@ -124,16 +128,16 @@ final class FileSetContentStore {
    * Protects a stored manifest and its contents from garbage collection, replacing the set's
    * previous pin for the same purpose.
    */
-  void pin(String set, String use, Hash manifest) {
-    pins.put(set + '/' + use, manifest);
+  void pin(String set, String pinPurpose, Hash manifest) {
+    pins.put(set + '/' + pinPurpose, manifest);
   }
 
   /**
-   * Stops protecting the manifest that the file set had pinned for the purpose {@code use}, so that
-   * the manifest may be garbage-collected.
+   * Stops protecting the manifest that the file set had pinned for the purpose {@code pinPurpose},
+   * so that the manifest may be garbage-collected.
    */
-  void unpin(String set, String use) {
-    pins.remove(set + '/' + use);
+  void unpin(String set, String pinPurpose) {
+    pins.remove(set + '/' + pinPurpose);
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */

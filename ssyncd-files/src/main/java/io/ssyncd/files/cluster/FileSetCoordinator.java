@@ -73,7 +73,7 @@ final class FileSetCoordinator {
    */
   void schedulePeriodicWorkNow() {
     if (!runScheduled.getAndSet(true)) {
-      executeOnLoop(this::runAndReschedule);
+      executeOnLoop(this::runPeriodicWorkAndReschedule);
     }
   }
 
@@ -84,7 +84,7 @@ final class FileSetCoordinator {
     executeOnLoop(this::advanceRollout);
   }
 
-  private void runAndReschedule() {
+  private void runPeriodicWorkAndReschedule() {
     runScheduled.set(false);
     next.cancel(false);
     runLoggingErrors(this::runPeriodicWork);
@@ -92,9 +92,12 @@ final class FileSetCoordinator {
       lastRolloutActivityNanos = System.nanoTime();
     }
     boolean busy = System.nanoTime() - lastRolloutActivityNanos < FAST_POLL_LINGER.toNanos();
-    Duration pause = busy ? context.timings().tick() : context.timings().pollInterval();
+    Duration pause =
+        busy ? context.timings().rolloutPollInterval() : context.timings().pollInterval();
     try {
-      next = loop.schedule(this::runAndReschedule, pause.toMillis(), TimeUnit.MILLISECONDS);
+      next =
+          loop.schedule(
+              this::runPeriodicWorkAndReschedule, pause.toMillis(), TimeUnit.MILLISECONDS);
     } catch (RejectedExecutionException e) {
       log.debug("File set coordination stops because the daemon is stopping.", e);
     }
@@ -234,15 +237,15 @@ final class FileSetCoordinator {
                 });
   }
 
-  private void recordGarbageCollection(Set<Hash> now) {
-    retainedManifests = now;
+  private void recordGarbageCollection(Set<Hash> retainedManifestHashes) {
+    retainedManifests = retainedManifestHashes;
     lastGcNanos = System.nanoTime();
   }
 
-  private void collectGarbage(Set<Hash> now) {
+  private void collectGarbage(Set<Hash> retainedManifestHashes) {
     try {
       if (context.contents().collectGarbage(context.self())) {
-        executeOnLoop(() -> recordGarbageCollection(now));
+        executeOnLoop(() -> recordGarbageCollection(retainedManifestHashes));
       }
     } catch (IOException e) {
       log.warn(

@@ -40,12 +40,19 @@ sealed interface FileSetLogEntry {
    * A log entry that adds a new version of a file set. All members then fetch the version and run
    * the check command on it.
    *
-   * @param after the number of the newest version that the author knew; the entry is rejected if
-   *     another version was added since
-   * @param keep how many versions the file set retains, according to the author's configuration
+   * @param precedingVersion the number of the newest version that the author knew; the entry is
+   *     rejected if another version was added since
+   * @param versionsToKeep how many versions the file set retains, according to the author's
+   *     configuration
    */
   record StageVersion(
-      String set, long after, Hash manifest, String author, String note, int keep, boolean dryRun)
+      String set,
+      long precedingVersion,
+      Hash manifest,
+      String author,
+      String note,
+      int versionsToKeep,
+      boolean dryRun)
       implements FileSetLogEntry {}
 
   /**
@@ -87,11 +94,11 @@ sealed interface FileSetLogEntry {
       if (this instanceof StageVersion stage) {
         out.writeByte(1);
         out.writeUTF(stage.set);
-        out.writeLong(stage.after);
+        out.writeLong(stage.precedingVersion);
         out.write(stage.manifest.bytes().toArray());
         out.writeUTF(stage.author);
         out.writeUTF(stage.note);
-        out.writeByte(stage.keep);
+        out.writeByte(stage.versionsToKeep);
         out.writeBoolean(stage.dryRun);
       } else if (this instanceof ChangeState move) {
         out.writeByte(2);

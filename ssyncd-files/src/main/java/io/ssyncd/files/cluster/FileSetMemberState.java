@@ -28,28 +28,29 @@ import org.jspecify.annotations.Nullable;
  * @param liveVersion the version installed on the member; 0 for none
  * @param matchesVersion whether the last scan found exactly the files of that version
  * @param digest the digest of the files at the last scan; null before the first scan
- * @param read the hash of the manifest from the last full scan, which other members can fetch
+ * @param fullScanManifestHash the hash of the manifest from the last full scan, which other members
+ *     can fetch
  * @param lastScanMs the time of that scan by the member's clock; 0 for never
  * @param prepared the progress of the newest version that the member had to stage and check
  * @param reloaded the progress of the newest version that the member's service had to reload
  * @param settingsDigest the member's settings for the file set
  * @param problem why the member differs from the cluster; empty if there is no problem
- * @param displaced the conflict copies that are neither in a version nor dismissed
- * @param withheld a description of the files that the member does not replicate; empty if there are
- *     none
+ * @param conflictCopies the conflict copies that are neither in a version nor dismissed
+ * @param unreplicatedFilesText a description of the files that the member does not replicate; empty
+ *     if there are none
  */
 record FileSetMemberState(
     long liveVersion,
     boolean matchesVersion,
     @Nullable Hash digest,
-    @Nullable Hash read,
+    @Nullable Hash fullScanManifestHash,
     long lastScanMs,
     FileSetStepProgress prepared,
     FileSetStepProgress reloaded,
     FileSetSettingsDigest settingsDigest,
     String problem,
-    ConflictCopyReport displaced,
-    String withheld) {
+    ConflictCopyReport conflictCopies,
+    String unreplicatedFilesText) {
 
   /**
    * The prefix of {@link #problem} that reports unpublished edits. Release 1.0.0 uses the same
@@ -76,7 +77,7 @@ record FileSetMemberState(
         liveVersion,
         matchesVersion,
         digest,
-        read,
+        fullScanManifestHash,
         lastScanMs,
         prepared,
         reloaded,
@@ -95,8 +96,8 @@ record FileSetMemberState(
         each.getValue().write(out);
       }
       for (FileSetMemberState each : sets.values()) {
-        each.displaced.write(out);
-        out.writeUTF(each.withheld);
+        each.conflictCopies.write(out);
+        out.writeUTF(each.unreplicatedFilesText);
       }
     } catch (IOException e) {
       // The catch block is unreachable, because the stream is in memory and all strings were
@@ -126,7 +127,7 @@ record FileSetMemberState(
     out.writeLong(liveVersion);
     out.writeBoolean(matchesVersion);
     writeHash(out, digest);
-    writeHash(out, read);
+    writeHash(out, fullScanManifestHash);
     out.writeLong(lastScanMs);
     prepared.write(out);
     reloaded.write(out);

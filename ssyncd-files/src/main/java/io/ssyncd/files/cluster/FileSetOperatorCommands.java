@@ -190,7 +190,7 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   @Override
   public SortedMap<String, Integer> conflictCopyCounts() {
-    return mapEachSet(set -> set.state().displaced().count());
+    return mapEachSet(set -> set.state().conflictCopies().count());
   }
 
   @Override
@@ -274,12 +274,15 @@ abstract class FileSetOperatorCommands implements FileSets {
 
   private Manifest fetchMemberManifest(String set, ClusterLink.Member member) throws IOException {
     FileSetMemberState state = localSetsOrThrow().peerStates().stateOf(member, set);
-    if (state == null || state.read() == null) {
+    if (state == null || state.fullScanManifestHash() == null) {
       String why = state == null ? "" : state.problem();
       throw new IOException(
           member.name() + ": " + (why.isEmpty() ? "the member is unreachable" : why));
     }
-    return context().blobFetcher().fetchManifest(set, state.read(), member.name()).manifest();
+    return context()
+        .blobFetcher()
+        .fetchManifest(set, state.fullScanManifestHash(), member.name())
+        .manifest();
   }
 
   @Override

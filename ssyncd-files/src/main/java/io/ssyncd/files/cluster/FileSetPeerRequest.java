@@ -15,12 +15,12 @@ import java.util.List;
  * A request about file sets from one member to another. The wire format is: kind u8 | set | number
  * i64 | manifest[32] | n u8 | hash[32][n].
  *
- * @param number a byte offset or a version number, depending on the kind
+ * @param offsetOrVersion a byte offset or a version number, depending on the kind
  * @param manifest the hash of the manifest that references the requested contents
  * @param hashes the hashes of the requested contents, or of the manifest itself
  */
 record FileSetPeerRequest(
-    RequestType kind, String set, long number, Hash manifest, List<Hash> hashes) {
+    RequestType kind, String set, long offsetOrVersion, Hash manifest, List<Hash> hashes) {
   /**
    * The maximum amount of file content in one response. Larger responses would delay Raft
    * heartbeats.
@@ -101,7 +101,7 @@ record FileSetPeerRequest(
     try (DataOutputStream out = new DataOutputStream(bytes)) {
       out.writeByte(kind.ordinal());
       out.writeUTF(set);
-      out.writeLong(number);
+      out.writeLong(offsetOrVersion);
       out.write(manifest.bytes().toArray());
       out.writeByte(hashes.size());
       for (Hash hash : hashes) {

@@ -65,9 +65,10 @@ final class FileSetPeerStates {
    * Sends a digest of this member's file set states to the other members. Then requests the full
    * states from each member whose cached states are outdated.
    *
-   * @param urgent whether to query every reachable load balancer, even if its digest is unchanged
+   * @param pollEvenIfUnchanged whether to query every reachable load balancer, even if its digest
+   *     is unchanged
    */
-  void publishDigestAndPollPeers(boolean urgent) {
+  void publishDigestAndPollPeers(boolean pollEvenIfUnchanged) {
     link.publish(
         Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -75,7 +76,7 @@ final class FileSetPeerStates {
       PeerReport last = lastReports.get(member.name());
       Bytes stateDigest = notices.getOrDefault(member.name(), Bytes.EMPTY);
       boolean due =
-          urgent
+          pollEvenIfUnchanged
               || last == null
               || !last.stateDigest.equals(stateDigest)
               || hasElapsed(last.atNanos, timings.stateRefreshInterval());
@@ -94,7 +95,7 @@ final class FileSetPeerStates {
    * digest is unchanged.
    */
   void pollAll() {
-    publishDigestAndPollPeers(/* urgent= */ true);
+    publishDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
   }
 
   private void requestStates(String member, Bytes stateDigest) {

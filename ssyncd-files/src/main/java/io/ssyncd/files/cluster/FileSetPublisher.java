@@ -45,7 +45,7 @@ final class FileSetPublisher {
    * finished.
    */
   private record DeferredRequest(
-      long after, Runnable retry, CompletableFuture<FileSetVersion> done) {}
+      long awaitedVersion, Runnable retry, CompletableFuture<FileSetVersion> done) {}
 
   /**
    * Stores a directory's contents so that other members can fetch them, and returns the directory's
@@ -53,7 +53,7 @@ final class FileSetPublisher {
    */
   @FunctionalInterface
   private interface ManifestCollector {
-    Manifest collect(Manifest before) throws IOException, RefusedException;
+    Manifest collect(Manifest previousVersion) throws IOException, RefusedException;
   }
 
   /**
@@ -205,9 +205,9 @@ final class FileSetPublisher {
     }
   }
 
-  private void failWithRefusal(RefusedException why, CompletableFuture<FileSetVersion> done) {
-    context.counters().countRefusal(why.reason());
-    done.completeExceptionally(why);
+  private void failWithRefusal(RefusedException refusal, CompletableFuture<FileSetVersion> done) {
+    context.counters().countRefusal(refusal.reason());
+    done.completeExceptionally(refusal);
   }
 
   private static @Nullable FileSetVersion previousSuccessfulVersion(FileSetVersionHistory history) {
@@ -235,7 +235,7 @@ final class FileSetPublisher {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.inProgress();
     if (open != null) {
-      deferOrReject(open, retry, done);
+      deferOrRejectPublishRequest(open, retry, done);
       return null;
     }
     String why = publishBlocker.get();
@@ -270,18 +270,19 @@ final class FileSetPublisher {
    * rollout. Rejects the request instead if another member published that version and this member
    * has not installed it.
    */
-  private void deferOrReject(
-      FileSetVersion first, Runnable retry, CompletableFuture<FileSetVersion> done)
+  private void deferOrRejectPublishRequest(
+      FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)
       throws RefusedException {
-    if (!first.author().equals(context.self()) && first.number() != tree.liveVersion()) {
+    if (!versionInProgress.author().equals(context.self())
+        && versionInProgress.number() != tree.liveVersion()) {
       throw new RefusedException(
           RefusalReason.CONFLICT,
-          first.author()
+          versionInProgress.author()
               + " published version "
-              + first.number()
+              + versionInProgress.number()
               + " first. Try again after that version is installed");
     }
-    deferred.add(new DeferredRequest(first.number(), retry, done));
+    deferred.add(new DeferredRequest(versionInProgress.number(), retry, done));
   }
 
   private void propose(
@@ -316,11 +317,12 @@ final class FileSetPublisher {
       FileSetLogEntry.StageVersion step,
       @Nullable Committed committed,
       @Nullable Throwable error,
-      long sinceNanos,
+      long proposedAtNanos,
       Runnable retry,
       CompletableFuture<FileSetVersion> done) {
     proposalsInFlight--;
-    FileSetVersion next = context.table().historyOf(name).firstAfter(step.after());
+    FileSetVersion next =
+        context.table().historyOf(name).firstVersionAfter(step.precedingVersion());
     if (committed == null) {
       done.completeExceptionally(FileSetContext.unwrapCause(error));
     } else if (next == null) {
@@ -332,19 +334,19 @@ final class FileSetPublisher {
                   + " file sets"));
     } else if (committed.outcome() == Outcome.CONFLICT) {
       try {
-        deferOrReject(next, retry, done);
+        deferOrRejectPublishRequest(next, retry, done);
       } catch (RefusedException e) {
         failWithRefusal(e, done);
       }
     } else {
-      awaited.put(done, new VersionAwaitingRollout(next.number(), sinceNanos));
+      awaited.put(done, new VersionAwaitingRollout(next.number(), proposedAtNanos));
     }
   }
 
   /**
    * Completes the publish requests whose rollouts have ended, and resumes the deferred requests.
    */
-  void completeFinishedAndResumeDeferredRequests() {
+  void advancePendingPublishRequests() {
     FileSetVersionHistory history = context.table().historyOf(name);
     Map.copyOf(awaited)
         .forEach(
@@ -353,7 +355,7 @@ final class FileSetPublisher {
     if (history.inProgress() == null && history.currentNumber() == tree.liveVersion()) {
       List<DeferredRequest> ready = List.copyOf(deferred);
       deferred.clear();
-      ready.forEach(next -> resumeDeferred(next, history.find(next.after())));
+      ready.forEach(next -> resumeDeferredRequest(next, history.find(next.awaitedVersion())));
     }
     if (isIdle()) {
       // Allow garbage collection of the files stored for the last publish request. Those files are
@@ -366,16 +368,17 @@ final class FileSetPublisher {
    * Resumes a deferred request. Rejects it if the preceding version was rolled back, because the
    * rollback may have removed the edits to be published.
    */
-  private void resumeDeferred(DeferredRequest next, @Nullable FileSetVersion before) {
-    if (before != null && before.state() == State.BACK) {
+  private void resumeDeferredRequest(
+      DeferredRequest next, @Nullable FileSetVersion precedingVersion) {
+    if (precedingVersion != null && precedingVersion.state() == State.BACK) {
       failWithRefusal(
           new RefusedException(
               RefusalReason.CONFLICT,
               "version "
-                  + before.number()
+                  + precedingVersion.number()
                   + " was rolled back, and local edits made on top of that version were saved as"
                   + " conflict copies. Cause of the rollback: "
-                  + before.why()),
+                  + precedingVersion.why()),
           next.done());
     } else {
       next.retry().run();

@@ -22,11 +22,11 @@ final class FileSetReadiness {
    * A period in which this member's files differ from the cluster's current version.
    *
    * @param version the version that was installed on this member when the period began
-   * @param deliberate whether the difference is intended, as with local files that are not
-   *     replicated
+   * @param isDifferenceIntended whether the difference is intended, as with local files that are
+   *     not replicated
    * @param sinceNanos when the period began
    */
-  private record OutOfSyncPeriod(long version, boolean deliberate, long sinceNanos) {}
+  private record OutOfSyncPeriod(long version, boolean isDifferenceIntended, long sinceNanos) {}
 
   private final LocalFileSets sets;
   private final Map<String, OutOfSyncPeriod> lags = new HashMap<>();
@@ -53,7 +53,7 @@ final class FileSetReadiness {
         lags.remove(worker.name());
       } else if (lag == null
           || lag.version() != state.liveVersion()
-          || lag.deliberate() != found.deliberate()) {
+          || lag.isDifferenceIntended() != found.deliberate()) {
         lags.put(
             worker.name(), new OutOfSyncPeriod(state.liveVersion(), found.deliberate(), nowNanos));
         found = Readiness.READY;
@@ -90,21 +90,22 @@ final class FileSetReadiness {
   }
 
   static Readiness determineReadiness(
-      FileSetWorker worker, FileSetMemberState state, long current) {
+      FileSetWorker worker, FileSetMemberState state, long currentVersion) {
     if (!worker.scanError().isEmpty()) {
       return Readiness.notReady(
           worker.isDirectoryMissing()
               ? "the file set's directory is missing"
               : "the files cannot be read, or exceed a file set limit");
     }
-    if (state.liveVersion() != current) {
+    if (state.liveVersion() != currentVersion) {
       return !state.isBlocked()
-          ? Readiness.catchingUp("version " + current + " is being applied", 0, Duration.ZERO)
+          ? Readiness.catchingUp(
+              "version " + currentVersion + " is being applied", 0, Duration.ZERO)
           : Readiness.notReady(
-              "version " + current + " cannot be applied; see ssyncdctl files status");
+              "version " + currentVersion + " cannot be applied; see ssyncdctl files status");
     }
-    if (state.reloaded().hasVersionAndState(current, FileSetStepProgress.State.REFUSED)) {
-      return Readiness.notReady("the service failed to reload version " + current);
+    if (state.reloaded().hasVersionAndState(currentVersion, FileSetStepProgress.State.REFUSED)) {
+      return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().refusalReason() == RefusedException.RefusalReason.SHRUNK) {
       return Readiness.notReady("more than half of the files were deleted on this member");

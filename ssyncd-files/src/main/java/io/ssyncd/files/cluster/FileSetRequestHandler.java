@@ -57,7 +57,7 @@ final class FileSetRequestHandler {
           yield response;
         }
         case RELOAD -> {
-          set.requestReload(request.number());
+          set.requestReload(request.offsetOrVersion());
           yield CompletableFuture.completedFuture(new byte[0]);
         }
         case VERIFY -> {
@@ -115,7 +115,8 @@ final class FileSetRequestHandler {
         : context
             .contents()
             .blobs()
-            .read(request.hashes().get(0), request.number(), FileSetPeerRequest.CHUNK_BYTES);
+            .read(
+                request.hashes().get(0), request.offsetOrVersion(), FileSetPeerRequest.CHUNK_BYTES);
   }
 
   private byte[] readSmallBlobs(List<Hash> wanted) throws IOException {

@@ -54,12 +54,12 @@ final class FileSetRescan {
   }
 
   private CompletableFuture<Void> pollUntilRescanned(
-      ClusterLink.Member member, long atMs, long untilNanos) {
+      ClusterLink.Member member, long rescanStartMs, long deadlineNanos) {
     FileSetMemberState state = sets.peerStates().stateOf(member, worker.name());
-    if (state != null && state.lastScanMs() >= atMs) {
+    if (state != null && state.lastScanMs() >= rescanStartMs) {
       return CompletableFuture.completedFuture(null);
     }
-    if (System.nanoTime() - untilNanos > 0) {
+    if (System.nanoTime() - deadlineNanos > 0) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               member.name()
@@ -68,9 +68,9 @@ final class FileSetRescan {
                   + " s"));
     }
     sets.peerStates().pollAll();
-    long pause = sets.context().timings().tick().toMillis();
+    long pause = sets.context().timings().rolloutPollInterval().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))
-        .thenCompose(passed -> pollUntilRescanned(member, atMs, untilNanos));
+        .thenCompose(passed -> pollUntilRescanned(member, rescanStartMs, deadlineNanos));
   }
 }

@@ -53,11 +53,11 @@ final class FileSetRolloutPlanner {
    * @return the step to propose to the Raft log, or null if there is none yet
    */
   @Nullable FileSetLogEntry nextStep(
-      FileSetVersionHistory versions, List<ClusterLink.Member> awaitedMembers, long nanos) {
+      FileSetVersionHistory versions, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
     FileSetVersion open = versions.inProgress();
     if (open == null || seen == null || !open.equals(seen)) {
       seen = open;
-      sinceNanos = nanos;
+      sinceNanos = nowNanos;
       done.clear();
       reloadsSince.clear();
     }
@@ -65,12 +65,15 @@ final class FileSetRolloutPlanner {
       return null;
     }
     return open.state() == State.STAGED
-        ? decideStagedVersion(open, versions.dryRun(), awaitedMembers, nanos)
-        : advanceReloads(open, awaitedMembers, nanos);
+        ? decideNextStepForStagedVersion(open, versions.dryRun(), awaitedMembers, nowNanos)
+        : advanceRollingReload(open, awaitedMembers, nowNanos);
   }
 
-  private @Nullable FileSetLogEntry decideStagedVersion(
-      FileSetVersion staged, boolean dryRun, List<ClusterLink.Member> awaitedMembers, long nanos) {
+  private @Nullable FileSetLogEntry decideNextStepForStagedVersion(
+      FileSetVersion staged,
+      boolean dryRun,
+      List<ClusterLink.Member> awaitedMembers,
+      long nowNanos) {
     int ready = 0;
     List<String> waiting = new ArrayList<>();
     for (ClusterLink.Member member : awaitedMembers) {
@@ -84,9 +87,9 @@ final class FileSetRolloutPlanner {
         ready++;
       } else {
         if (progress.version() == staged.number()
-            && progress.done() > done.getOrDefault(member.name(), 0)) {
-          done.put(member.name(), progress.done());
-          sinceNanos = nanos;
+            && progress.completedWorkUnits() > done.getOrDefault(member.name(), 0)) {
+          done.put(member.name(), progress.completedWorkUnits());
+          sinceNanos = nowNanos;
         }
         boolean hasDetail = progress.version() == staged.number() && !progress.reason().isEmpty();
         waiting.add(member.name() + (hasDetail ? " (" + progress.reason() + ")" : ""));
@@ -95,7 +98,7 @@ final class FileSetRolloutPlanner {
     if (waiting.isEmpty() && ready > 0) {
       return createStateChangeEntry(staged, dryRun ? State.DROPPED : State.LIVE, "");
     }
-    return hasElapsed(sinceNanos, nanos, timings.prepareTimeout())
+    return hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())
         ? createStateChangeEntry(
             staged,
             State.DROPPED,
@@ -110,8 +113,8 @@ final class FileSetRolloutPlanner {
    * Makes the members reload their services one at a time. The VIP holder goes last, so that its
    * service never loads a version that failed on another member.
    */
-  private @Nullable FileSetLogEntry advanceReloads(
-      FileSetVersion live, List<ClusterLink.Member> awaitedMembers, long nanos) {
+  private @Nullable FileSetLogEntry advanceRollingReload(
+      FileSetVersion live, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
     List<ClusterLink.Member> reloadOrder =
         awaitedMembers.stream()
             .sorted(
@@ -134,7 +137,7 @@ final class FileSetRolloutPlanner {
                 && state
                     .prepared()
                     .hasVersionAndState(live.number(), FileSetStepProgress.State.REFUSED)
-            || hasElapsed(sinceNanos, nanos, timings.prepareTimeout())) {
+            || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
@@ -143,8 +146,8 @@ final class FileSetRolloutPlanner {
         done++;
         continue;
       }
-      Long since = reloadsSince.putIfAbsent(member.name(), nanos);
-      if (since != null && hasElapsed(since, nanos, timings.reloadTimeout())) {
+      Long since = reloadsSince.putIfAbsent(member.name(), nowNanos);
+      if (since != null && hasElapsed(since, nowNanos, timings.reloadTimeout())) {
         return createStateChangeEntry(
             live,
             State.BACK,

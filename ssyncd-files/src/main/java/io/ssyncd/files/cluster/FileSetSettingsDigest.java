@@ -18,11 +18,11 @@ import org.slf4j.LoggerFactory;
  * A digest of a member's settings for a file set, which the members compare. The wire format is one
  * i32 for each setting, followed by the directory ID.
  *
- * @param values a hash of each setting's value, in the order of {@link #KEYS}
+ * @param settingHashes a hash of each setting's value, in the order of {@link #KEYS}
  * @param directoryId an ID that is equal for members that share one directory on one host; empty if
  *     unknown
  */
-record FileSetSettingsDigest(List<Integer> values, String directoryId) {
+record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
    * The label under which a mismatch in the setting {@code exclude} or {@code only} is reported.
    * The two settings are hashed together. A member that runs ssyncd 1.0.0, which does not know
@@ -70,17 +70,17 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
   FileSetSettingsDigest withDirectoryId(Path path) {
     try {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
-      return new FileSetSettingsDigest(values, host + Files.getAttribute(path, "fileKey"));
+      return new FileSetSettingsDigest(settingHashes, host + Files.getAttribute(path, "fileKey"));
     } catch (IOException e) {
       log.debug("Cannot determine whether another member shares the directory {}.", path, e);
-      return new FileSetSettingsDigest(values, "");
+      return new FileSetSettingsDigest(settingHashes, "");
     }
   }
 
   /** Returns the names of the settings whose values differ on the other member. */
   List<String> differingKeys(FileSetSettingsDigest other) {
     return IntStream.range(0, KEYS.size())
-        .filter(key -> !values.get(key).equals(other.values.get(key)))
+        .filter(key -> !settingHashes.get(key).equals(other.settingHashes.get(key)))
         .mapToObj(KEYS::get)
         .toList();
   }
@@ -90,12 +90,12 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
    * hold the file set.
    */
   boolean isForAllBalancers() {
-    return values.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
+    return settingHashes.get(KEYS.indexOf("members")) == List.of().toString().hashCode();
   }
 
   /** Returns the hash of the settings {@code exclude} and {@code only}. */
   int selectionHash() {
-    return values.get(KEYS.indexOf(SELECTION_KEY));
+    return settingHashes.get(KEYS.indexOf(SELECTION_KEY));
   }
 
   boolean sharesDirectoryWith(FileSetSettingsDigest other) {
@@ -103,7 +103,7 @@ record FileSetSettingsDigest(List<Integer> values, String directoryId) {
   }
 
   void write(DataOutputStream out) throws IOException {
-    for (int value : values) {
+    for (int value : settingHashes) {
       out.writeInt(value);
     }
     out.writeUTF(directoryId);

@@ -123,7 +123,13 @@ final class FileSetStateFile {
       next.setProperty(
           PROPOSALS,
           all.stream()
-              .map(each -> each.after() + " " + each.installedVersion() + " " + each.manifest())
+              .map(
+                  each ->
+                      each.precedingVersion()
+                          + " "
+                          + each.installedVersion()
+                          + " "
+                          + each.manifest())
               .collect(Collectors.joining(" ")));
       write(next);
     }
@@ -133,20 +139,20 @@ final class FileSetStateFile {
    * Returns the members that last reported this hash of the {@code exclude} and {@code only}
    * settings. See {@link FileSelectionGuard}.
    */
-  Set<String> membersWithSameSelection(int selection) {
+  Set<String> membersWithSameFileFilters(int fileFilterHash) {
     return properties.stringPropertyNames().stream()
         .filter(
             key ->
                 key.startsWith(AGREED)
-                    && properties.getProperty(key).equals(Integer.toString(selection)))
+                    && properties.getProperty(key).equals(Integer.toString(fileFilterHash)))
         .map(key -> key.substring(AGREED.length()))
         .collect(Collectors.toSet());
   }
 
-  void saveMembersWithSameSelection(int selection, Set<String> members) throws IOException {
+  void saveMembersWithSameFileFilters(int fileFilterHash, Set<String> members) throws IOException {
     Properties next = copyProperties();
     next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
-    members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(selection)));
+    members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(fileFilterHash)));
     write(next);
   }
 

@@ -9,10 +9,10 @@ import java.io.IOException;
  * leader polls this value.
  *
  * @param version the version being processed
- * @param done a counter of completed work; the leader keeps waiting while it grows
+ * @param completedWorkUnits a counter of completed work; the leader keeps waiting while it grows
  * @param reason the reason for a refusal or for the last failed attempt; otherwise empty
  */
-record FileSetStepProgress(long version, State state, int done, String reason) {
+record FileSetStepProgress(long version, State state, int completedWorkUnits, String reason) {
   FileSetStepProgress {
     reason = FileSetLogEntry.truncate(reason);
   }
@@ -25,8 +25,8 @@ record FileSetStepProgress(long version, State state, int done, String reason) {
     REFUSED
   }
 
-  static FileSetStepProgress ofWorkInProgress(long version, int done, String reason) {
-    return new FileSetStepProgress(version, State.WORKING, done, reason);
+  static FileSetStepProgress ofWorkInProgress(long version, int completedWorkUnits, String reason) {
+    return new FileSetStepProgress(version, State.WORKING, completedWorkUnits, reason);
   }
 
   static FileSetStepProgress ofCompletedStep(long version) {
@@ -37,14 +37,14 @@ record FileSetStepProgress(long version, State state, int done, String reason) {
     return new FileSetStepProgress(version, State.REFUSED, 0, reason);
   }
 
-  boolean hasVersionAndState(long expectedVersion, State in) {
-    return version == expectedVersion && state == in;
+  boolean hasVersionAndState(long expectedVersion, State expectedState) {
+    return version == expectedVersion && state == expectedState;
   }
 
   void write(DataOutputStream out) throws IOException {
     out.writeLong(version);
     out.writeByte(state.ordinal());
-    out.writeInt(done);
+    out.writeInt(completedWorkUnits);
     out.writeUTF(reason);
   }
 

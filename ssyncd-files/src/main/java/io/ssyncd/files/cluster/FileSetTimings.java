@@ -6,7 +6,8 @@ import java.time.Duration;
  * The intervals and timeouts of file set replication. Operators cannot configure them; tests
  * shorten them.
  *
- * @param tick how often the leader polls the members while a version is being rolled out
+ * @param rolloutPollInterval how often the leader polls the members while a version is being rolled
+ *     out
  * @param pollInterval how often a file set's thread checks for work that no event signals, such as
  *     retries
  * @param stateRefreshInterval how often idle members request each other's state
@@ -18,7 +19,7 @@ import java.time.Duration;
  * @param refusedRetryDelay the delay before retrying a failed check or reload command
  */
 record FileSetTimings(
-    Duration tick,
+    Duration rolloutPollInterval,
     Duration pollInterval,
     Duration stateRefreshInterval,
     Duration absenceTimeout,

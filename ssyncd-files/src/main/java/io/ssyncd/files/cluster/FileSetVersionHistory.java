@@ -67,18 +67,18 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   /** Returns the first version with a higher number, or null if there is none. */
-  @Nullable FileSetVersion firstAfter(long number) {
+  @Nullable FileSetVersion firstVersionAfter(long number) {
     return all.stream().filter(each -> each.number() > number).findFirst().orElse(null);
   }
 
   /** Returns the outcome that applying a log entry would have, without applying it. */
   Outcome validate(FileSetLogEntry step) {
     if (step instanceof FileSetLogEntry.StageVersion stage) {
-      FileSetVersion next = firstAfter(stage.after());
+      FileSetVersion next = firstVersionAfter(stage.precedingVersion());
       if (next != null) {
         return isSameProposal(next, stage) ? Outcome.DUPLICATE : Outcome.CONFLICT;
       }
-      return inProgress() == null && stage.after() == newestNumber()
+      return inProgress() == null && stage.precedingVersion() == newestNumber()
           ? Outcome.APPLIED
           : Outcome.CONFLICT;
     }
@@ -126,7 +126,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
               atMs,
               State.STAGED,
               null));
-      int keeps = Math.max(1, Math.min(stage.keep(), FileSetLogEntry.MAX_KEEP));
+      int keeps = Math.max(1, Math.min(stage.versionsToKeep(), FileSetLogEntry.MAX_KEEP));
       return new FileSetVersionHistory(next, keeps, stage.dryRun()).withoutOldestVersions();
     }
     FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) step;
@@ -135,7 +135,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
   }
 
   private static FileSetVersion withNewState(
-      FileSetVersion version, FileSetLogEntry.ChangeState move) {
+      FileSetVersion version, FileSetLogEntry.ChangeState stateChange) {
     return new FileSetVersion(
         version.number(),
         version.base(),
@@ -143,8 +143,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int keep, boolean dryRun)
         version.author(),
         version.note(),
         version.atMs(),
-        move.to(),
-        move.reason().isEmpty() ? version.why() : move.reason());
+        stateChange.to(),
+        stateChange.reason().isEmpty() ? version.why() : stateChange.reason());
   }
 
   /**

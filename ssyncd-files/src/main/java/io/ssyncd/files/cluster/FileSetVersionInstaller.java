@@ -90,7 +90,7 @@ final class FileSetVersionInstaller {
    *
    * @return false if the permission had already been granted
    */
-  boolean grantReloadTurn(long version) {
+  boolean permitServiceReload(long version) {
     return reloadState.permitReload(version);
   }
 
@@ -117,7 +117,7 @@ final class FileSetVersionInstaller {
       return;
     }
     try {
-      if (wanted != null && needsStagingInstallOrReload(wanted)) {
+      if (wanted != null && hasPendingWorkForVersion(wanted)) {
         context.awaitReadBarrier();
         if (!wanted.equals(targetVersion())) {
           return;
@@ -138,7 +138,7 @@ final class FileSetVersionInstaller {
         reloadState.reset();
       }
       failedVersion = 0;
-      lagReason = wanted == null ? describeImpossibleRollback() : "";
+      lagReason = wanted == null ? describeMissingRollbackTarget() : "";
     } catch (RefusedException e) {
       context.counters().countRefusal(e.reason());
       recordFailure(number, context.timings().refusedRetryDelay(), e);
@@ -159,7 +159,7 @@ final class FileSetVersionInstaller {
    * Returns a problem description if the installed version failed but has no earlier version to
    * roll back to; otherwise an empty string.
    */
-  private String describeImpossibleRollback() {
+  private String describeMissingRollbackTarget() {
     FileSetVersion live = context.table().historyOf(name).find(tree.liveVersion());
     return live == null || live.state() != State.BACK
         ? ""
@@ -170,17 +170,18 @@ final class FileSetVersionInstaller {
             + tree.set().path().resolve(".ssyncd/aside");
   }
 
-  private void recordFailure(long version, Duration pause, Exception why) {
+  private void recordFailure(long version, Duration retryDelay, Exception failure) {
     failedVersion = version;
-    retryAtNanos = System.nanoTime() + pause.toNanos();
-    String text = "version " + version + " cannot be applied: " + FileSetContext.errorMessage(why);
+    retryAtNanos = System.nanoTime() + retryDelay.toNanos();
+    String text =
+        "version " + version + " cannot be applied: " + FileSetContext.errorMessage(failure);
     if (!text.equals(lagReason)) {
       log.warn("File set {}: {}", name, text);
     }
     lagReason = text;
   }
 
-  private boolean needsStagingInstallOrReload(FileSetVersion wanted) {
+  private boolean hasPendingWorkForVersion(FileSetVersion wanted) {
     return wanted.state() == State.STAGED
         ? !prepareProgress().hasVersionAndState(wanted.number(), FileSetStepProgress.State.READY)
         : wanted.number() != tree.liveVersion() || reloadState.isReloadDue(wanted);
@@ -203,7 +204,7 @@ final class FileSetVersionInstaller {
    * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
    * may call this method.
    */
-  void interrupt(Thread thread) {
+  void interruptOnceVersionSwitchEnds(Thread thread) {
     installer.interrupt(thread);
   }
 

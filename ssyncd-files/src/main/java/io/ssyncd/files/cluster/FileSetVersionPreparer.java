@@ -109,7 +109,7 @@ final class FileSetVersionPreparer {
       // member that has the file contents may become reachable before the rollout times out.
       progress =
           FileSetStepProgress.ofWorkInProgress(
-              number, progress.done(), FileSetContext.errorMessage(e));
+              number, progress.completedWorkUnits(), FileSetContext.errorMessage(e));
       throw e;
     }
   }
@@ -141,7 +141,8 @@ final class FileSetVersionPreparer {
             version, done, progress.version() == version ? progress.reason() : "");
     // Report progress at most once per polling interval of the leader, because each report reads
     // the disk.
-    if (done == 0 || System.nanoTime() - reportedNanos > context.timings().tick().toNanos()) {
+    if (done == 0
+        || System.nanoTime() - reportedNanos > context.timings().rolloutPollInterval().toNanos()) {
       reportedNanos = System.nanoTime();
       reportState.run();
     }

@@ -52,13 +52,13 @@ final class FileSetWarnings {
       FileSetMemberState state = sets.peerStates().stateOf(member, set);
       if (state != null) {
         started |= state.liveVersion() != 0;
-        all.addAll(conflictCopyWarnings(set, member.name(), state.displaced()));
-        if (!member.self() && member.reachable() && !state.withheld().isEmpty()) {
+        all.addAll(conflictCopyWarnings(set, member.name(), state.conflictCopies()));
+        if (!member.self() && member.reachable() && !state.unreplicatedFilesText().isEmpty()) {
           String text =
               "some files on "
                   + member.name()
                   + " are not replicated: "
-                  + state.withheld().replaceAll("\\p{Cc}", "?");
+                  + state.unreplicatedFilesText().replaceAll("\\p{Cc}", "?");
           all.add(
               WarningField.MEMBER.addToWarningIfAbsent(
                   createWarning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
@@ -116,7 +116,7 @@ final class FileSetWarnings {
         FileSetPeerStates.membersHoldingSet(sets.context().link(), set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
-    membersWithoutFilesSection()
+    membersWithoutFileSetReplication()
         .forEach(member -> others.put(member, "has no files section in its configuration"));
     for (ClusterLink.Member member : members) {
       FileSetMemberState state = sets.peerStates().stateOf(member, set.name());
@@ -173,7 +173,7 @@ final class FileSetWarnings {
    * Returns the reachable members, including witnesses, that do not run file set replication. No
    * version can be published until they do.
    */
-  private List<String> membersWithoutFilesSection() {
+  private List<String> membersWithoutFileSetReplication() {
     ClusterLink link = sets.context().link();
     Set<String> with = link.notices().keySet();
     return link.members().stream()

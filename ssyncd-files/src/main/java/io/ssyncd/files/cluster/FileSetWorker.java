@@ -131,7 +131,7 @@ final class FileSetWorker implements AutoCloseable {
     if (matchesLiveVersion && digest != null) {
       edits.publishOrWarn(matchesLiveVersion, digest);
     }
-    copies.deletePublishedCopies();
+    copies.deleteCopiesContainedInRolledOutVersions();
     updateState();
     return written;
   }
@@ -217,7 +217,7 @@ final class FileSetWorker implements AutoCloseable {
    * blocks.
    */
   void requestReload(long version) {
-    if (installer.grantReloadTurn(version)) {
+    if (installer.permitServiceReload(version)) {
       wake();
     }
   }
@@ -226,8 +226,8 @@ final class FileSetWorker implements AutoCloseable {
    * Stops this worker once it has no pending work, closes the directory, and then runs {@code
    * next}.
    */
-  void stopWhenIdle(Runnable next) {
-    replacement = next;
+  void stopWhenIdle(Runnable onStopped) {
+    replacement = onStopped;
   }
 
   /**
@@ -271,7 +271,7 @@ final class FileSetWorker implements AutoCloseable {
         }
         recordEditHistory();
         installer.runNextInstallStep();
-        copies.deletePublishedCopies();
+        copies.deleteCopiesContainedInRolledOutVersions();
         conflictDirectories = tree.conflictDirectories();
         if (scannedVersion != tree.liveVersion() || tree.isScanDue()) {
           scan(ScanDepth.CHANGED_FILES);
@@ -285,7 +285,7 @@ final class FileSetWorker implements AutoCloseable {
             && tree.isStableEnoughToPublish()) {
           edits.publishOrWarn(matchesLiveVersion, digest);
         }
-        publishing.completeFinishedAndResumeDeferredRequests();
+        publishing.advancePendingPublishRequests();
         updateState();
         selectionGuard.recordMatchingMembers();
         Duration maxPause =
@@ -445,7 +445,7 @@ final class FileSetWorker implements AutoCloseable {
    */
   void requestStop() {
     stopRequested = true;
-    installer.interrupt(thread);
+    installer.interruptOnceVersionSwitchEnds(thread);
   }
 
   /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */

@@ -38,10 +38,10 @@ final class OwnVersionTracker {
   /**
    * A proposal to publish the live directory as a new version.
    *
-   * @param after the newest version in the log at the time of the proposal
+   * @param precedingVersion the newest version in the log at the time of the proposal
    * @param installedVersion the version that was installed in the directory at that time
    */
-  record Proposal(long after, long installedVersion, Hash manifest) {}
+  record Proposal(long precedingVersion, long installedVersion, Hash manifest) {}
 
   OwnVersionTracker(LocalTree tree, FileSetStateFile stateFile, FileSetContext context) {
     this.name = tree.set().name();
@@ -55,11 +55,13 @@ final class OwnVersionTracker {
    * this member's live directory, the proposal is recorded on disk. If they come from elsewhere,
    * any earlier record of the same proposal is removed instead.
    */
-  void recordProposal(long after, Hash manifest, ProposalSource source) throws IOException {
+  void recordProposal(long precedingVersion, Hash manifest, ProposalSource source)
+      throws IOException {
     List<Proposal> all = new ArrayList<>(stateFile.proposals());
-    all.removeIf(each -> each.after() == after && each.manifest().equals(manifest));
+    all.removeIf(
+        each -> each.precedingVersion() == precedingVersion && each.manifest().equals(manifest));
     if (source == ProposalSource.LIVE_DIRECTORY) {
-      all.add(new Proposal(after, tree.liveVersion(), manifest));
+      all.add(new Proposal(precedingVersion, tree.liveVersion(), manifest));
     }
     stateFile.saveProposals(all.subList(Math.max(0, all.size() - MAX_PROPOSALS), all.size()));
   }
@@ -68,10 +70,11 @@ final class OwnVersionTracker {
    * Returns the version that this member published while version {@code base} was installed,
    * provided that it went live and was not rolled back. Returns null otherwise.
    */
-  @Nullable FileSetVersion findVersionPublishedOnTopOf(FileSetVersionHistory versions, long base) {
+  @Nullable FileSetVersion findVersionPublishedOnTopOf(
+      FileSetVersionHistory versions, long installedVersion) {
     for (Proposal each : stateFile.proposals()) {
       FileSetVersion version = findVersionCreatedByProposal(versions, each);
-      if (each.installedVersion() == base
+      if (each.installedVersion() == installedVersion
           && version != null
           && (version.state() == State.LIVE || version.state() == State.PROVEN)) {
         return version;
@@ -113,7 +116,7 @@ final class OwnVersionTracker {
   private boolean handleRolloutOutcomeIfKnown(FileSetVersionHistory versions, Proposal proposal)
       throws IOException {
     long live = tree.liveVersion();
-    if (live == 0 || versions.firstAfter(proposal.after()) == null) {
+    if (live == 0 || versions.firstVersionAfter(proposal.precedingVersion()) == null) {
       return false;
     }
     FileSetVersion version = findVersionCreatedByProposal(versions, proposal);
@@ -151,7 +154,7 @@ final class OwnVersionTracker {
 
   private @Nullable FileSetVersion findVersionCreatedByProposal(
       FileSetVersionHistory versions, Proposal proposal) {
-    FileSetVersion next = versions.firstAfter(proposal.after());
+    FileSetVersion next = versions.firstVersionAfter(proposal.precedingVersion());
     return next != null
             && next.author().equals(context.self())
             && next.manifest().equals(proposal.manifest())

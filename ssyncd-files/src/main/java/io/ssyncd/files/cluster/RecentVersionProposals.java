@@ -29,7 +29,7 @@ final class RecentVersionProposals {
    */
   private final Set<Proposal> withdrawn = new HashSet<>();
 
-  private record Proposal(long after, Hash manifest) {}
+  private record Proposal(long precedingVersion, Hash manifest) {}
 
   RecentVersionProposals(String self) {
     this.self = self;
@@ -39,12 +39,13 @@ final class RecentVersionProposals {
    * Records a proposal, replacing an equal one. It forgets proposals that were based on another
    * version, because they can no longer be committed.
    *
-   * @param after the number of the newest version at the time of the proposal
+   * @param precedingVersion the number of the newest version at the time of the proposal
    */
-  void add(long after, Hash manifest, ProposalSource source) {
-    sourceByProposal.keySet().removeIf(each -> each.after() != after);
-    sourceByProposal.put(new Proposal(after, manifest), source);
-    withdrawn.removeIf(each -> each.after() != after || each.manifest().equals(manifest));
+  void add(long precedingVersion, Hash manifest, ProposalSource source) {
+    sourceByProposal.keySet().removeIf(each -> each.precedingVersion() != precedingVersion);
+    sourceByProposal.put(new Proposal(precedingVersion, manifest), source);
+    withdrawn.removeIf(
+        each -> each.precedingVersion() != precedingVersion || each.manifest().equals(manifest));
   }
 
   /**
@@ -92,7 +93,7 @@ final class RecentVersionProposals {
       FileSetVersionHistory versions, FileSetVersion version, Proposal proposal) {
     return version.author().equals(self)
         && proposal.manifest().equals(version.manifest())
-        && version.equals(versions.firstAfter(proposal.after()));
+        && version.equals(versions.firstVersionAfter(proposal.precedingVersion()));
   }
 
   /**

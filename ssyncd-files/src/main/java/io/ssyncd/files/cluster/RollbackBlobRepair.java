@@ -39,9 +39,11 @@ final class RollbackBlobRepair {
    * Rebuilds the blob store's copy of the installed version if that version's manifest is missing.
    * Publishing needs the manifest. The call is cheap if the manifest exists.
    */
-  void repairIfManifestMissing(@Nullable Hash live) {
-    if (live != null && System.nanoTime() - retryAtNanos >= 0 && !contents.blobs().has(live)) {
-      verifyAndRepair(live, hash -> false);
+  void repairIfManifestMissing(@Nullable Hash installedManifestHash) {
+    if (installedManifestHash != null
+        && System.nanoTime() - retryAtNanos >= 0
+        && !contents.blobs().has(installedManifestHash)) {
+      verifyAndRepair(installedManifestHash, hash -> false);
     }
   }
 
@@ -52,20 +54,22 @@ final class RollbackBlobRepair {
    * @param needsVerification selects the contents whose hashes are also verified, such as those
    *     about to leave the live directory
    */
-  void verifyAndRepair(@Nullable Hash live, Predicate<Hash> needsVerification) {
-    if (live == null) {
+  void verifyAndRepair(@Nullable Hash installedManifestHash, Predicate<Hash> needsVerification) {
+    if (installedManifestHash == null) {
       return;
     }
     String name = tree.set().name();
     try {
-      contents.blobs().markForVerification(List.of(live));
-      if (contents.blobs().has(live)) {
+      contents.blobs().markForVerification(List.of(installedManifestHash));
+      if (contents.blobs().has(installedManifestHash)) {
         contents
             .blobs()
             .markForVerification(
-                contents.load(live).contents().stream().filter(needsVerification).toList());
+                contents.load(installedManifestHash).contents().stream()
+                    .filter(needsVerification)
+                    .toList());
       }
-      if (!contents.isComplete(live)) {
+      if (!contents.isComplete(installedManifestHash)) {
         log.debug(
             "File set {}: rebuilding the rollback copy of the installed version from the files in"
                 + " the directory.",

@@ -87,11 +87,11 @@ final class ServiceReloader {
    *   <li>The first reload attempt fails for a version that was already rolled out successfully.
    * </ul>
    *
-   * @param retry whether an earlier attempt has failed. A failed retry keeps the edits, because
-   *     they may be an operator's repair
+   * @param earlierAttemptFailed whether an earlier attempt has failed. A failed retry keeps the
+   *     edits, because they may be an operator's repair
    */
-  private void reloadKeepingLocalEditsIfPossible(FileSetVersion current, boolean retry)
-      throws IOException, RefusedException {
+  private void reloadKeepingLocalEditsIfPossible(
+      FileSetVersion current, boolean earlierAttemptFailed) throws IOException, RefusedException {
     try {
       tree.reloadService();
     } catch (EditsRefusedException e) {
@@ -109,7 +109,7 @@ final class ServiceReloader {
       }
       moveEditsToConflictCopiesAndReload(current, Cause.CHECK_FAILED, e);
     } catch (RefusedException e) {
-      if (retry
+      if (earlierAttemptFailed
           || current.state() != State.PROVEN
           || Thread.currentThread().isInterrupted()
           || contents.load(current.manifest()).digest().equals(liveDirectoryDigestOrNull())) {

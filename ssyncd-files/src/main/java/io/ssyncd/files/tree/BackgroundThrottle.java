@@ -55,7 +55,7 @@ final class BackgroundThrottle {
    * Yields the CPU if sessions are being replicated. Call this between files, or between the chunks
    * of a file.
    */
-  void yieldIfBusy() {
+  void yieldCpuIfSessionsAreReplicating() {
     long[] until = NEXT_YIELD_NANOS.get();
     long before = System.nanoTime();
     if (before - until[0] < 0) {
@@ -82,6 +82,6 @@ final class BackgroundThrottle {
         NativeFiles.syncFileSystem(directory);
       }
     }
-    yieldIfBusy();
+    yieldCpuIfSessionsAreReplicating();
   }
 }

@@ -176,11 +176,11 @@ final class BlobFileIndex {
     }
   }
 
-  private synchronized void commitTempFile(Path written, Path file) throws IOException {
+  private synchronized void commitTempFile(Path tempFile, Path targetFile) throws IOException {
     loadIndexOnce();
-    Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
-    Map<Hash, BlobLocation> locationsInFile = readLocations(file);
-    indexedFiles.add(file);
+    Files.move(tempFile, targetFile, StandardCopyOption.ATOMIC_MOVE);
+    Map<Hash, BlobLocation> locationsInFile = readLocations(targetFile);
+    indexedFiles.add(targetFile);
     locations.putAll(locationsInFile);
     unverified.removeAll(locationsInFile.keySet());
   }

@@ -54,8 +54,8 @@ final class BlobPack {
     return fileName(encodeIndex());
   }
 
-  private static String fileName(byte[] table) {
-    return Hash.of(table) + SUFFIX;
+  private static String fileName(byte[] encodedIndex) {
+    return Hash.of(encodedIndex) + SUFFIX;
   }
 
   private byte[] encodeIndex() {

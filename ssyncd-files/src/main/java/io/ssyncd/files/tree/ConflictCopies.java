@@ -67,24 +67,26 @@ final class ConflictCopies {
    * and late writes reach the copy. The caller must call {@link #sync} before it replaces or
    * deletes the live file.
    */
-  void preserveByLink(Path file, String path, Cause cause, long base, long version)
+  void preserveByLink(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
       writeObserver.beforeWrite("keep " + path);
       Path unused = Files.createLink(to, file);
     }
-    records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
+    records.add(
+        new DisplacedEdit(path, root.relativize(to).toString(), cause, previousVersion, version));
   }
 
   /**
    * Moves a file or a complete directory out of the live directory, and records it as a conflict
    * copy.
    */
-  void preserveByMove(Path file, String path, Cause cause, long base, long version)
+  void preserveByMove(Path file, String path, Cause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
-    records.add(new DisplacedEdit(path, root.relativize(to).toString(), cause, base, version));
+    records.add(
+        new DisplacedEdit(path, root.relativize(to).toString(), cause, previousVersion, version));
     sync();
     writeObserver.beforeWrite("move away " + path);
     Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);
@@ -92,12 +94,14 @@ final class ConflictCopies {
 
   /**
    * Records overwritten changes that have no content to save, such as deletions and mode changes
-   * (see {@link UndoneChanges#findUndone}). The caller must call {@link #sync} afterwards.
+   * (see {@link UndoneChanges#findRevertedChanges}). The caller must call {@link #sync} afterwards.
    */
-  void recordUndoneChanges(Map<String, String> states, Cause cause, long base, long version)
+  void recordUndoneChanges(
+      Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
       throws IOException {
-    for (Map.Entry<String, String> each : states.entrySet()) {
-      records.add(new DisplacedEdit(each.getKey(), "", cause, base, version, each.getValue()));
+    for (Map.Entry<String, String> each : editedStateByPath.entrySet()) {
+      records.add(
+          new DisplacedEdit(each.getKey(), "", cause, previousVersion, version, each.getValue()));
     }
   }
 
@@ -197,8 +201,9 @@ final class ConflictCopies {
    *
    * @return false if some reports could not be cleared yet, so that the call must be repeated
    */
-  boolean deleteCopiesWhoseContentIsInVersion(long version, Manifest proven) throws IOException {
-    Map<String, TreeEntry> entries = proven.byPath();
+  boolean deleteCopiesWhoseContentIsInVersion(long version, Manifest rolledOutManifest)
+      throws IOException {
+    Map<String, TreeEntry> entries = rolledOutManifest.byPath();
     List<DisplacedEdit> redundant = new ArrayList<>();
     List<DisplacedEdit> redone = new ArrayList<>();
     boolean complete = true;
@@ -206,11 +211,11 @@ final class ConflictCopies {
       TreeEntry entry = entries.get(each.path());
       if (!each.hasCopy()
           && version >= each.base()
-          && each.undone().equals(UndoneChanges.describeOwnerAndMode(entry))) {
+          && each.undoneOwnerAndMode().equals(UndoneChanges.describeOwnerAndMode(entry))) {
         // This entry reports a local deletion, owner change or mode change that was overwritten.
         // The given version now contains that same change. Remove the entry only if the file on
         // disk shows the change too, because otherwise an unpublished edit could revert it again.
-        if (each.undone().equals(describeOwnerAndMode(root.resolve(each.path())))) {
+        if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {
           complete = false;

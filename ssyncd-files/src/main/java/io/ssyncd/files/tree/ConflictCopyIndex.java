@@ -57,7 +57,7 @@ final class ConflictCopyIndex {
   }
 
   private static String deduplicationKey(DisplacedEdit record) {
-    return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undone();
+    return record.hasCopy() ? record.copy() : record.path() + '\0' + record.undoneOwnerAndMode();
   }
 
   /** Removes records durably. The list is unchanged if the write fails. */
@@ -89,7 +89,7 @@ final class ConflictCopyIndex {
         out.writeUTF(record.cause().name());
         out.writeLong(record.base());
         out.writeLong(record.version());
-        out.writeUTF(record.undone());
+        out.writeUTF(record.undoneOwnerAndMode());
       }
     }
     Path next = file.resolveSibling("displaced.new");

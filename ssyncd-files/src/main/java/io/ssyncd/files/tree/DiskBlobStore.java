@@ -70,7 +70,7 @@ public final class DiskBlobStore implements BlobStore {
     Map<Path, Boolean> existsByFile = new HashMap<>();
     List<Hash> missing = new ArrayList<>();
     for (Hash hash : hashes) {
-      throttle.yieldIfBusy();
+      throttle.yieldCpuIfSessionsAreReplicating();
       BlobLocation location = find(hash);
       if (location == null || !existsByFile.computeIfAbsent(location.file(), Files::exists)) {
         missing.add(hash);
@@ -135,7 +135,7 @@ public final class DiskBlobStore implements BlobStore {
         flush();
       }
       pack.add(expected, first);
-      throttle.yieldIfBusy();
+      throttle.yieldCpuIfSessionsAreReplicating();
     }
 
     @Override
@@ -210,7 +210,7 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public byte[] read(Hash hash, long offset, int maxBytes) throws IOException {
-    throttle.yieldIfBusy();
+    throttle.yieldCpuIfSessionsAreReplicating();
     BlobLocation location = find(hash);
     byte[] buffer = new byte[location == null ? 0 : (int) Math.min(maxBytes, location.length())];
     try (InputStream from = files.open(hash, offset)) {
@@ -235,7 +235,7 @@ public final class DiskBlobStore implements BlobStore {
         // that a later attempt on this file needs.
         failure = e;
       }
-      throttle.yieldIfBusy();
+      throttle.yieldCpuIfSessionsAreReplicating();
     }
     if (failure != null) {
       throw failure;

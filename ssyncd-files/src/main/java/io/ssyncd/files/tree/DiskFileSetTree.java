@@ -121,12 +121,12 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public void onChange(Runnable listener) {
-    watch.onChange(listener);
+    watch.startNotifyingOfFileChanges(listener);
   }
 
   @Override
   public boolean receivesFileChangeEvents() {
-    return watch.isFullyWatched();
+    return watch.areAllDirectoriesWatched();
   }
 
   @Override
@@ -149,13 +149,13 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   private PublishableTree capturePublishableTree() throws IOException, RefusedException {
-    return treeBuilder.buildWithoutQuietPeriod(
-        scanDirectory(ScanDepth.CHANGED_FILES), markers.liveMarker());
+    return treeBuilder.buildWithoutWaitingForEditsToStop(
+        scanDirectory(ScanDepth.CHANGED_FILES), markers.installedVersionMarker());
   }
 
   @Override
   public List<WithheldPath> withheldPaths() {
-    return treeBuilder.withheldPaths();
+    return treeBuilder.pathsLeftUnpublished();
   }
 
   @Override
@@ -164,9 +164,10 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   private FileSetScanResult scanDirectory(ScanDepth depth) throws IOException, RefusedException {
-    installer.recoverInterruptedSwitch();
+    installer.finishInterruptedVersionInstall();
     lastScan = null;
-    FileSetScanResult now = scanner.scan(depth, markers.liveMarker().abandoned());
+    FileSetScanResult now =
+        scanner.scan(depth, markers.installedVersionMarker().leftoverDirectories());
     lastScan = now;
     installer.recordLocalEdits(now);
     return now;
@@ -176,20 +177,21 @@ public final class DiskFileSetTree implements LocalTree {
   public void recordEditHistory() throws IOException, RefusedException {
     if (watch.mayHaveChanged() && liveVersion() != 0) {
       installer.recordLocalEdits(
-          scanner.scan(ScanDepth.CHANGED_FILES, markers.liveMarker().abandoned()));
+          scanner.scan(
+              ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories()));
     }
   }
 
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, RefusedException {
-    return treeBuilder.scan(() -> scanDirectory(depth), markers::liveMarker).manifest();
+    return treeBuilder.scan(() -> scanDirectory(depth), markers::installedVersionMarker).manifest();
   }
 
   @Override
   public Manifest prepareForPublishing(Manifest before, boolean force)
       throws IOException, RefusedException {
     PublishableTree collected = storeAndCheckLiveDirectory(capturePublishableTree(), before, force);
-    omitted = collected.withheldPaths();
+    omitted = collected.pathsLeftUnpublished();
     return collected.manifest();
   }
 
@@ -208,13 +210,14 @@ public final class DiskFileSetTree implements LocalTree {
   }
 
   private PublishableTree storeAndCheckLiveDirectory(
-      PublishableTree read, Manifest before, boolean force) throws IOException, RefusedException {
+      PublishableTree scannedTree, Manifest previousVersion, boolean force)
+      throws IOException, RefusedException {
     conflictCopies.checkCapacity();
     if (!force) {
       FileContentCollector.rejectMassDeletion(
-          excludes.filterByOnlySetting(before), read.manifest());
+          excludes.keepPathsMatchingIncludePatterns(previousVersion), scannedTree.manifest());
     }
-    PublishableTree stored = treeBuilder.storeContents(read);
+    PublishableTree stored = treeBuilder.copyFilesToBlobStore(scannedTree);
     runCheckCommand(stored.manifest());
     lastCheckedManifest = stored.manifest();
     return stored;
@@ -228,9 +231,11 @@ public final class DiskFileSetTree implements LocalTree {
             .scan(ScanDepth.ALL_FILES, Set.of())
             .manifest();
     if (!force) {
-      FileContentCollector.rejectMassDeletion(excludes.filterByOnlySetting(before), next);
+      FileContentCollector.rejectMassDeletion(
+          excludes.keepPathsMatchingIncludePatterns(before), next);
     }
-    List<String> changed = new FileContentCollector(blobs).storeContents(from, next);
+    List<String> changed =
+        new FileContentCollector(blobs).storeContentsAndListChangedPaths(from, next);
     if (!changed.isEmpty()) {
       throw FileContentCollector.changedWhileReadingException(changed.get(0));
     }
@@ -253,7 +258,7 @@ public final class DiskFileSetTree implements LocalTree {
   @Override
   public Manifest copyInstalledVersionToBlobStore() throws IOException, RefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
-    Manifest version = markers.liveMarker().manifest();
+    Manifest version = markers.installedVersionMarker().manifest();
     new FileContentCollector(blobs).storeMissingContents(set.path(), version, now);
     return version;
   }
@@ -269,12 +274,14 @@ public final class DiskFileSetTree implements LocalTree {
       return;
     }
     TreeRules.validateEntries(next.entries());
-    Manifest selected = excludes.filterByOnlySetting(next);
+    Manifest selected = excludes.keepPathsMatchingIncludePatterns(next);
     TreeRules.checkLinks(selected.entries(), set.path().toString());
-    FileSetScanner.checkNames(selected);
+    FileSetScanner.checkLocaleCanEncodePaths(selected);
     FileSetScanResult live = lastScanIfCurrent();
     if (live == null) {
-      live = scanner.scan(ScanDepth.CHANGED_FILES, markers.liveMarker().abandoned());
+      live =
+          scanner.scan(
+              ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories());
     }
     live.checkVersionCanBeInstalled();
     installer.recordLocalEdits(live);
@@ -284,7 +291,7 @@ public final class DiskFileSetTree implements LocalTree {
     }
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();
-    new FileOwnerResolver().checkOwnersResolve(selected, metadataDirectory);
+    new FileOwnerResolver().checkOwnerAndGroupNamesOnThisHost(selected, metadataDirectory);
     StagedTree staged = stagedTree(version);
     try {
       staged.stageAndCheck(selected, live, commandRunner, done);
@@ -314,11 +321,11 @@ public final class DiskFileSetTree implements LocalTree {
     FileSetScanResult last =
         version <= liveVersion()
                 || !cause.keepsNonConflictingEdits()
-                || markers.isSwitchInProgress()
+                || markers.isVersionInstallInProgress()
             ? null
             : lastScanIfCurrent();
     lastScan = null;
-    return installer.switchTo(new SwitchPlan(version, cause, preserveBase), next, last);
+    return installer.installVersion(new SwitchPlan(version, cause, preserveBase), next, last);
   }
 
   @Override
@@ -329,10 +336,10 @@ public final class DiskFileSetTree implements LocalTree {
 
   @Override
   public long resumeInterruptedInstall() throws IOException {
-    if (markers.isSwitchInProgress()) {
+    if (markers.isVersionInstallInProgress()) {
       lastScan = null;
       try {
-        installer.recoverInterruptedSwitch();
+        installer.finishInterruptedVersionInstall();
       } catch (IOException e) {
         log.warn(
             "File set {}: cannot complete the interrupted installation of a version: {}",
@@ -340,7 +347,7 @@ public final class DiskFileSetTree implements LocalTree {
             e.toString());
       }
     }
-    return markers.liveMarker().version();
+    return markers.installedVersionMarker().version();
   }
 
   @Override
@@ -355,7 +362,7 @@ public final class DiskFileSetTree implements LocalTree {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
       runCheckCommandOnLocalEdits();
     }
-    commandRunner.runReload();
+    commandRunner.runReloadCommand();
   }
 
   /**
@@ -368,7 +375,8 @@ public final class DiskFileSetTree implements LocalTree {
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
         now.clearStickyBitError();
-        PublishableTree snapshot = treeBuilder.buildWithoutQuietPeriod(now, markers.liveMarker());
+        PublishableTree snapshot =
+            treeBuilder.buildWithoutWaitingForEditsToStop(now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
             || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
             || (passed != null && !treeBuilder.hasEditsBetween(passed, now))) {
@@ -382,7 +390,8 @@ public final class DiskFileSetTree implements LocalTree {
           return;
         }
         runCheckCommand(
-            treeBuilder.storeAllFilesIncludingUnpublishable(snapshot, now, markers.liveMarker()));
+            treeBuilder.storeAllFilesIncludingUnpublishable(
+                snapshot, now, markers.installedVersionMarker()));
         passed = now;
       }
     } catch (RefusedException e) {
@@ -404,13 +413,14 @@ public final class DiskFileSetTree implements LocalTree {
     return !ManifestCodec.digestIgnoringTimes(now)
         .equals(
             ManifestCodec.digestIgnoringTimes(
-                excludes.filterByOnlySetting(markers.liveMarker().manifest())));
+                excludes.keepPathsMatchingIncludePatterns(
+                    markers.installedVersionMarker().manifest())));
   }
 
   @Override
   public long liveVersion() {
     try {
-      return markers.isSwitchInProgress() ? 0 : markers.liveMarker().version();
+      return markers.isVersionInstallInProgress() ? 0 : markers.installedVersionMarker().version();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -434,7 +444,7 @@ public final class DiskFileSetTree implements LocalTree {
   public boolean deleteConflictCopiesContainedIn(long version, Manifest proven) throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
-    return !markers.isSwitchInProgress()
+    return !markers.isVersionInstallInProgress()
         && conflictCopies.deleteCopiesWhoseContentIsInVersion(version, proven);
   }
 

@@ -77,7 +77,7 @@ final class EditDebouncer {
       recordLostEvents();
     }
     lastChangeNanos.put(path, nanoClock.getAsLong());
-    return !isUnstable(path);
+    return !isAtOrBelowContinuouslyChangingPath(path);
   }
 
   /** Returns when a path last changed, or {@link Long#MIN_VALUE} if it has not changed recently. */
@@ -113,12 +113,12 @@ final class EditDebouncer {
     return unstablePaths.isEmpty() ? Long.MAX_VALUE : limitNanos / 2 - (now - scannedNanos);
   }
 
-  void onScanStart(boolean quiet) {
+  void onScanStart(boolean quietPeriodElapsed) {
     scannedNanos = nanoClock.getAsLong();
     lastChangeNanos.values().removeIf(at -> scannedNanos - at >= settle.toNanos());
     eventsLost &= scannedNanos - lostNanos < settle.toNanos();
     forced = holding && scannedNanos - holdStartNanos >= limitNanos;
-    continuouslyChanging = forced || (continuouslyChanging && !quiet);
+    continuouslyChanging = forced || (continuouslyChanging && !quietPeriodElapsed);
     holding &= !forced;
   }
 
@@ -134,7 +134,7 @@ final class EditDebouncer {
     return continuouslyChanging;
   }
 
-  private boolean isUnstable(String path) {
+  private boolean isAtOrBelowContinuouslyChangingPath(String path) {
     return PublishableTree.isAtOrBelow(unstablePaths, path);
   }
 
@@ -142,8 +142,8 @@ final class EditDebouncer {
    * Returns whether a changing path has delayed other edits for long enough, so that they may be
    * published without it.
    */
-  boolean mayPublishingSkipChangingPath(String path) {
-    return continuouslyChanging || isUnstable(path);
+  boolean canPublishWithoutWaitingFor(String path) {
+    return continuouslyChanging || isAtOrBelowContinuouslyChangingPath(path);
   }
 
   /**
@@ -152,8 +152,8 @@ final class EditDebouncer {
    * regardless of the {@code settle} setting. A longer wait could make the leader time out the
    * reload and roll the version back.
    */
-  boolean mayReloadOrManualPublishSkipChangingPath(String path) {
-    return mayPublishingSkipChangingPath(path)
+  boolean canReloadOrManualPublishStopWaitingFor(String path) {
+    return canPublishWithoutWaitingFor(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }
 
@@ -169,8 +169,9 @@ final class EditDebouncer {
         boolean changed =
             entry.type() == Type.DIRECTORY
                 ? lastChangeNanos.containsKey(path) && !published.contains(path)
-                : lastChangeNanos.containsKey(path) || found.changedWithin(path, settle);
-        if (changed && mayPublishingSkipChangingPath(path)) {
+                : lastChangeNanos.containsKey(path)
+                    || found.hasChangedDuringOrShortlyBeforeScan(path, settle);
+        if (changed && canPublishWithoutWaitingFor(path)) {
           changing.add(path);
         }
       }
@@ -188,7 +189,7 @@ final class EditDebouncer {
       for (TreeEntry entry : base.entries()) {
         String path = entry.path();
         if (!found.entries.containsKey(path)
-            && mayPublishingSkipChangingPath(path)
+            && canPublishWithoutWaitingFor(path)
             && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
           deleted.add(path);
         }

@@ -45,8 +45,8 @@ final class FileContentCollector {
     }
   }
 
-  private static Set<String> nonDirectoryPaths(Manifest of) {
-    return of.entries().stream()
+  private static Set<String> nonDirectoryPaths(Manifest manifest) {
+    return manifest.entries().stream()
         .filter(entry -> entry.type() != Type.DIRECTORY)
         .map(TreeEntry::path)
         .collect(Collectors.toSet());
@@ -56,12 +56,13 @@ final class FileContentCollector {
    * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
    * have changed since the scan.
    */
-  List<String> storeContents(Path root, Manifest read) throws IOException {
-    Set<Hash> missing = new HashSet<>(blobs.findMissing(read.contentHashes()));
+  List<String> storeContentsAndListChangedPaths(Path root, Manifest scannedManifest)
+      throws IOException {
+    Set<Hash> missing = new HashSet<>(blobs.findMissing(scannedManifest.contentHashes()));
     List<String> changed = new ArrayList<>();
     try (SecureDirectoryTree tree = new SecureDirectoryTree(root, DiskWriteObserver.NONE);
         BlobStore.Batch batch = blobs.newBatch()) {
-      for (TreeEntry entry : read.entries()) {
+      for (TreeEntry entry : scannedManifest.entries()) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash)) {
           if (storeFile(tree, entry.path(), hash, batch)) {

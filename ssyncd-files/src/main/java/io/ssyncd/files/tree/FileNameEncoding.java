@@ -42,11 +42,11 @@ final class FileNameEncoding {
   }
 
   /**
-   * Returns the cause to report for a file name that cannot be decoded: {@code inUtf8} if the JVM
-   * runs in a UTF-8 locale, and {@link Cause#LOCALE} otherwise.
+   * Returns the cause to report for a file name that cannot be decoded: {@code causeInUtf8Locale}
+   * if the JVM runs in a UTF-8 locale, and {@link Cause#LOCALE} otherwise.
    */
-  static Cause causeForUndecodableName(Cause inUtf8) {
-    return CHARSET.equals(StandardCharsets.UTF_8) ? inUtf8 : Cause.LOCALE;
+  static Cause causeForUndecodableName(Cause causeInUtf8Locale) {
+    return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : Cause.LOCALE;
   }
 
   /**

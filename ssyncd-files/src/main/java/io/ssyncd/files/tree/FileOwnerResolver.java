@@ -42,7 +42,7 @@ final class FileOwnerResolver {
    * @param probeDirectory a directory in which to create a test file
    * @throws RefusedException if an owner or group is unknown or has another name
    */
-  void checkOwnersResolve(Manifest manifest, Path probeDirectory)
+  void checkOwnerAndGroupNamesOnThisHost(Manifest manifest, Path probeDirectory)
       throws IOException, RefusedException {
     requireOwnersExist(manifest);
     Path probe = probeDirectory.resolve("owner");
@@ -51,18 +51,19 @@ final class FileOwnerResolver {
       PosixFileAttributeView view = Files.getFileAttributeView(probe, PosixFileAttributeView.class);
       for (Map.Entry<String, UserPrincipal> each : users.entrySet()) {
         view.setOwner(each.getValue());
-        requireSameName(each.getKey(), view.getOwner());
+        requireOwnerReadsBackWithSameName(each.getKey(), view.getOwner());
       }
       for (Map.Entry<String, GroupPrincipal> each : groups.entrySet()) {
         view.setGroup(each.getValue());
-        requireSameName(each.getKey(), view.readAttributes().group());
+        requireOwnerReadsBackWithSameName(each.getKey(), view.readAttributes().group());
       }
     } finally {
       Files.delete(probe);
     }
   }
 
-  private static void requireSameName(String name, UserPrincipal resolved) throws RefusedException {
+  private static void requireOwnerReadsBackWithSameName(String name, UserPrincipal resolved)
+      throws RefusedException {
     if (!name.equals(resolved.getName())) {
       throw new RefusedException(
           RefusalReason.OWNER,

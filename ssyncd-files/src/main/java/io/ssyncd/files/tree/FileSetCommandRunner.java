@@ -57,7 +57,7 @@ final class FileSetCommandRunner {
    * Runs the check command with the staged directory mounted at the live path. Other processes do
    * not see that mount.
    */
-  void runCheck(Path staged) throws RefusedException {
+  void runCheckCommand(Path stagingDirectory) throws RefusedException {
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -69,31 +69,34 @@ final class FileSetCommandRunner {
                 "-c",
                 BIND_MOUNT_SCRIPT,
                 "ssyncd-check",
-                staged.toString(),
+                stagingDirectory.toString(),
                 set.path().toString()));
     command.addAll(set.check());
     runCommandIfConfigured(RefusalReason.CHECK, set.check(), command, CHECK_TIMEOUT);
   }
 
-  void runReload() throws RefusedException {
+  void runReloadCommand() throws RefusedException {
     runCommandIfConfigured(RefusalReason.RELOAD, set.reload(), set.reload(), RELOAD_TIMEOUT);
   }
 
   /**
    * Runs a command, or does nothing if none is configured.
    *
-   * @param configured the command as it appears in the configuration
+   * @param configuredCommand the command as it appears in the configuration
    * @param command the command line to execute, which may wrap the configured command
    */
   private void runCommandIfConfigured(
-      RefusalReason reason, List<String> configured, List<String> command, Duration timeout)
+      RefusalReason reasonOnFailure,
+      List<String> configuredCommand,
+      List<String> command,
+      Duration timeout)
       throws RefusedException {
-    if (configured.isEmpty()) {
+    if (configuredCommand.isEmpty()) {
       return;
     }
-    String objection = ProgramFile.objection(configured.get(0)).orElse(null);
+    String objection = ProgramFile.objection(configuredCommand.get(0)).orElse(null);
     if (objection != null) {
-      throw new RefusedException(reason, objection);
+      throw new RefusedException(reasonOnFailure, objection);
     }
     try {
       ProgramRun.End end = new ProgramRun(command, Map.of("SET", set.name()), timeout).run();
@@ -101,16 +104,16 @@ final class FileSetCommandRunner {
         String output = String.join("; ", end.output());
         String subject =
             output.startsWith("unshare: ") || output.startsWith("mount: ")
-                ? "cannot set up a mount namespace for " + configured.get(0)
-                : configured.get(0);
+                ? "cannot set up a mount namespace for " + configuredCommand.get(0)
+                : configuredCommand.get(0);
         String text = subject + ": " + end.text() + (output.isEmpty() ? "" : ": " + output);
         throw new RefusedException(
-            reason, text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
+            reasonOnFailure, text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new RefusedException(
-          reason, configured.get(0) + " was killed because the daemon is stopping");
+          reasonOnFailure, configuredCommand.get(0) + " was killed because the daemon is stopping");
     }
   }
 }

@@ -47,16 +47,16 @@ final class FileSetExcludeRules {
   }
 
   FileSetExcludeRules(List<String> patterns, List<String> only) {
-    this.only = only.stream().map(FileSetExcludeRules::compile).toList();
+    this.only = only.stream().map(FileSetExcludeRules::compileGlob).toList();
     names =
         patterns.stream()
             .filter(each -> !isPathPattern(each))
-            .map(FileSetExcludeRules::compile)
+            .map(FileSetExcludeRules::compileGlob)
             .toList();
     paths =
         patterns.stream()
             .filter(FileSetExcludeRules::isPathPattern)
-            .map(FileSetExcludeRules::compile)
+            .map(FileSetExcludeRules::compileGlob)
             .toList();
   }
 
@@ -68,21 +68,21 @@ final class FileSetExcludeRules {
     return removeFirstRegexMatch(pattern, "/+$").contains("/");
   }
 
-  private static Pattern compile(String pattern) {
+  private static Pattern compileGlob(String pattern) {
     String quoted =
         Pattern.quote(removeFirstRegexMatch(removeFirstRegexMatch(pattern, "/+$"), "^/+"));
     return Pattern.compile(
         quoted.replace("*", "\\E[^/]*\\Q").replace("?", "\\E[^/]\\Q"), Pattern.DOTALL);
   }
 
-  private static String removeFirstRegexMatch(String pattern, String without) {
-    return pattern.replaceFirst(without, "");
+  private static String removeFirstRegexMatch(String text, String regex) {
+    return text.replaceFirst(regex, "");
   }
 
   /** Returns whether a path is ignored, assuming that its parent directory is not ignored. */
   boolean isExcluded(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
-    return isTemporary(name) || isExcludedByConfig(path, name);
+    return isTemporaryFileName(name) || isExcludedByConfig(path, name);
   }
 
   /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
@@ -92,12 +92,12 @@ final class FileSetExcludeRules {
   }
 
   private boolean isExcludedByConfig(String path, String name) {
-    return !matchesOnlySetting(path)
+    return !matchesIncludePatterns(path)
         || names.stream().anyMatch(each -> each.matcher(name).matches())
         || paths.stream().anyMatch(each -> each.matcher(path).matches());
   }
 
-  private boolean matchesOnlySetting(String path) {
+  private boolean matchesIncludePatterns(String path) {
     if (only.isEmpty()) {
       return true;
     }
@@ -111,14 +111,16 @@ final class FileSetExcludeRules {
    * only} setting, an allowlist of top-level names. A version contains such paths if it was
    * published without that setting.
    */
-  Manifest filterByOnlySetting(Manifest version) {
+  Manifest keepPathsMatchingIncludePatterns(Manifest version) {
     return only.isEmpty()
         ? version
         : new Manifest(
-            version.entries().stream().filter(each -> matchesOnlySetting(each.path())).toList());
+            version.entries().stream()
+                .filter(each -> matchesIncludePatterns(each.path()))
+                .toList());
   }
 
-  static boolean isTemporary(String name) {
+  static boolean isTemporaryFileName(String name) {
     return TEMPORARY.matcher(name).matches();
   }
 }

@@ -87,21 +87,22 @@ final class FileSetScanResult {
     }
   }
 
-  void addMisnamed(String escapedPath, Cause cause) {
+  void addPathWithUnsupportedName(String escapedPath, Cause cause) {
     if (misnamed.size() < TreeRules.MAX_FILES) {
       misnamed.put(escapedPath, cause);
     }
   }
 
   /**
-   * Returns whether the path changed during this scan, or at most the duration {@code before}
-   * earlier than the scan's start. A change time in the future is ignored, because it means that
-   * the clock was set back.
+   * Returns whether the path changed during this scan, or at most the duration {@code
+   * marginBeforeScan} earlier than the scan's start. A change time in the future is ignored,
+   * because it means that the clock was set back.
    */
-  boolean changedWithin(String path, Duration before) {
+  boolean hasChangedDuringOrShortlyBeforeScan(String path, Duration marginBeforeScan) {
     FileStat stat = stats.get(path);
     long changedMs = stat == null ? 0 : stat.changedNanos() / FileStat.NANOS_PER_MS;
-    return changedMs > startedMs - before.toMillis() && changedMs <= System.currentTimeMillis();
+    return changedMs > startedMs - marginBeforeScan.toMillis()
+        && changedMs <= System.currentTimeMillis();
   }
 
   /** Records why the directory cannot be published. Only the first reason is kept. */

@@ -73,11 +73,11 @@ final class FileSetScanner {
   /**
    * Scans the directory and returns the entries found.
    *
-   * @param abandoned the directories that a version deleted but that remain on disk; they are left
-   *     out of the result while they contain only ignored files
+   * @param leftoverDirectories the directories that a version deleted but that remain on disk; they
+   *     are left out of the result while they contain only ignored files
    * @throws RefusedException if the directory does not exist
    */
-  FileSetScanResult scan(ScanDepth depth, Set<String> abandoned)
+  FileSetScanResult scan(ScanDepth depth, Set<String> leftoverDirectories)
       throws IOException, RefusedException {
     if (depth == ScanDepth.ALL_FILES) {
       cache.clear();
@@ -88,7 +88,7 @@ final class FileSetScanner {
       Path real = root.toRealPath();
       FileSetScanResult found =
           new FileSetScanResult(
-              FileStat.of(real), FileSetMountTable.mountPointsBelow(real), abandoned);
+              FileStat.of(real), FileSetMountTable.mountPointsBelow(real), leftoverDirectories);
       try (SecureDirectoryStream<Path> in = SecureDirectoryTree.open(real)) {
         scanEntries(in, "", found);
       }
@@ -107,39 +107,42 @@ final class FileSetScanner {
    * Returns a manifest without the paths that the file set's {@code only} setting (an allowlist of
    * top-level names) leaves out of replication.
    */
-  Manifest filterByOnlySetting(Manifest version) {
-    return excludes.filterByOnlySetting(version);
+  Manifest keepPathsMatchingIncludePatterns(Manifest version) {
+    return excludes.keepPathsMatchingIncludePatterns(version);
   }
 
   private void scanEntries(
-      SecureDirectoryStream<Path> in, String parentPrefix, FileSetScanResult found)
+      SecureDirectoryStream<Path> directoryStream,
+      String parentPrefix,
+      FileSetScanResult scanResult)
       throws IOException {
-    for (Path file : in) {
-      throttle.yieldIfBusy();
+    for (Path file : directoryStream) {
+      throttle.yieldCpuIfSessionsAreReplicating();
       String path = parentPrefix + file.getFileName();
-      if (addIfUnchanged(file, path, found)) {
+      if (addCachedEntryIfFileIsUnchanged(file, path, scanResult)) {
         continue;
       }
       boolean named = FileNameEncoding.isDecodable(file.getFileName());
-      if (found.exceedsLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
+      if (scanResult.exceedsLimits() || file.endsWith(TreeRules.METADATA_DIRECTORY)) {
         continue;
       }
       if (excludes.isExcluded(path)) {
-        boolean unused = named && found.ignored.add(path);
+        boolean unused = named && scanResult.ignored.add(path);
         if (excludes.isExcludedSolelyForVimTempFileName(path) && hasContent(file)) {
           // The file is named 4913, like vim's temporary test file, but it has content and so
           // belongs to a user. It cannot be published, because members that run ssyncd 1.0.0 ignore
           // that name.
-          found.addMisnamed(path, Cause.RESERVED);
+          scanResult.addPathWithUnsupportedName(path, Cause.RESERVED);
         }
       } else if (!named) {
-        found.addMisnamed(
+        scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
             FileNameEncoding.causeForUndecodableName(Cause.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
-        found.addMisnamed(parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
+        scanResult.addPathWithUnsupportedName(
+            parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
       } else {
-        scanEntryOrRecordError(in, file, path, found);
+        scanEntryOrRecordError(directoryStream, file, path, scanResult);
       }
     }
   }
@@ -158,7 +161,7 @@ final class FileSetScanner {
    * Adds a file's cached entry to the scan result if its attributes and owner names are unchanged.
    * Returns whether the entry was added.
    */
-  private boolean addIfUnchanged(Path file, String path, FileSetScanResult found)
+  private boolean addCachedEntryIfFileIsUnchanged(Path file, String path, FileSetScanResult found)
       throws IOException {
     CachedEntry before = cache.get(path);
     try {
@@ -168,11 +171,11 @@ final class FileSetScanner {
           || !before
               .entry()
               .owner()
-              .equals(principalName(users, "owner", before.stat().uid(), file))
+              .equals(lookUpUserOrGroupName(users, "owner", before.stat().uid(), file))
           || !before
               .entry()
               .group()
-              .equals(principalName(groups, "group", before.stat().gid(), file))) {
+              .equals(lookUpUserOrGroupName(groups, "group", before.stat().gid(), file))) {
         return false;
       }
     } catch (NoSuchFileException e) {
@@ -294,7 +297,7 @@ final class FileSetScanner {
             file.getFileName(), Set.of(StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS))) {
       while (from.position() <= TreeRules.MAX_FILE_BYTES && from.read(buffer.clear()) > 0) {
         digest.update(buffer.flip());
-        throttle.yieldIfBusy();
+        throttle.yieldCpuIfSessionsAreReplicating();
       }
     }
     TreeEntry entry =
@@ -322,8 +325,8 @@ final class FileSetScanner {
         path,
         type,
         type == Type.LINK ? 0777 : stat.permissions(),
-        principalName(users, "owner", stat.uid(), file),
-        principalName(groups, "group", stat.gid(), file),
+        lookUpUserOrGroupName(users, "owner", stat.uid(), file),
+        lookUpUserOrGroupName(groups, "group", stat.gid(), file),
         isFile ? stat.modifiedMs() : 0,
         isFile ? stat.size() : 0,
         hash,
@@ -331,14 +334,14 @@ final class FileSetScanner {
   }
 
   /** Returns the name of a user or group ID. Each ID is looked up only once per scan. */
-  private String principalName(Map<Integer, String> names, String attributeName, int id, Path file)
-      throws IOException {
-    String name = names.get(id);
+  private String lookUpUserOrGroupName(
+      Map<Integer, String> namesById, String attributeName, int id, Path file) throws IOException {
+    String name = namesById.get(id);
     if (name == null) {
       Object principal =
           Files.getAttribute(file, "unix:" + attributeName, LinkOption.NOFOLLOW_LINKS);
       name = ((Principal) principal).getName();
-      names.put(id, name);
+      namesById.put(id, name);
     }
     return name;
   }
@@ -348,7 +351,7 @@ final class FileSetScanner {
    *
    * @throws RefusedException if a name cannot be encoded
    */
-  static void checkNames(Manifest manifest) throws RefusedException {
+  static void checkLocaleCanEncodePaths(Manifest manifest) throws RefusedException {
     for (TreeEntry entry : manifest.entries()) {
       try {
         Path unused = Path.of(entry.path(), Objects.requireNonNullElse(entry.target(), ""));

@@ -19,18 +19,18 @@ import org.slf4j.LoggerFactory;
 /**
  * Records which version is installed, or is being installed, in a file set's directory.
  *
- * @param abandoned the directories that are not in the version, but remain because they contain
- *     ignored files
+ * @param leftoverDirectories the directories that are not in the version, but remain because they
+ *     contain ignored files
  */
-record FileSetVersionMarker(long version, Set<String> abandoned, Manifest manifest) {
+record FileSetVersionMarker(long version, Set<String> leftoverDirectories, Manifest manifest) {
   private static final Logger log = LoggerFactory.getLogger(FileSetVersionMarker.class);
 
   static final FileSetVersionMarker NONE = new FileSetVersionMarker(0, Set.of(), Manifest.EMPTY);
 
   FileSetVersionMarker {
-    if (!abandoned.isEmpty()) {
-      abandoned = new TreeSet<>(abandoned);
-      abandoned.removeAll(manifest.byPath().keySet());
+    if (!leftoverDirectories.isEmpty()) {
+      leftoverDirectories = new TreeSet<>(leftoverDirectories);
+      leftoverDirectories.removeAll(manifest.byPath().keySet());
     }
   }
 
@@ -60,8 +60,8 @@ record FileSetVersionMarker(long version, Set<String> abandoned, Manifest manife
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {
       out.writeLong(version);
-      out.writeInt(abandoned.size());
-      for (String each : abandoned) {
+      out.writeInt(leftoverDirectories.size());
+      for (String each : leftoverDirectories) {
         out.writeUTF(each);
       }
       out.write(ManifestCodec.encode(manifest));

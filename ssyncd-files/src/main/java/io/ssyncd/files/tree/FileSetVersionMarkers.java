@@ -46,11 +46,11 @@ final class FileSetVersionMarkers {
    * Returns the marker of the installed version, and reads it again if another disk has been
    * mounted. If the directory is missing, returns the last known marker.
    */
-  FileSetVersionMarker liveMarker() throws IOException {
+  FileSetVersionMarker installedVersionMarker() throws IOException {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
-    if (!same || live.version() == 0 && hasLiveFileChanged()) {
-      liveStat = statLiveMarkerFile();
+    if (!same || live.version() == 0 && hasInstalledVersionFileChanged()) {
+      liveStat = statInstalledVersionFile();
       live =
           liveStat == null
               ? FileSetVersionMarker.NONE
@@ -80,7 +80,7 @@ final class FileSetVersionMarkers {
     }
   }
 
-  private @Nullable FileStat statLiveMarkerFile() throws IOException {
+  private @Nullable FileStat statInstalledVersionFile() throws IOException {
     try {
       return FileStat.of(liveFile);
     } catch (NoSuchFileException e) {
@@ -88,27 +88,29 @@ final class FileSetVersionMarkers {
     }
   }
 
-  private boolean hasLiveFileChanged() throws IOException {
-    return !Objects.equals(statLiveMarkerFile(), liveStat);
+  private boolean hasInstalledVersionFileChanged() throws IOException {
+    return !Objects.equals(statInstalledVersionFile(), liveStat);
   }
 
   /**
    * Returns whether the file that records the installed version was deleted or replaced, while the
    * file set's directory still exists.
    */
-  boolean isLiveMarkerLost() throws IOException {
-    return liveMarker().version() != 0 && hasLiveFileChanged() && Files.isDirectory(root);
+  boolean wasMarkerFileDeletedOrReplaced() throws IOException {
+    return installedVersionMarker().version() != 0
+        && hasInstalledVersionFileChanged()
+        && Files.isDirectory(root);
   }
 
   /** Rewrites the marker file of the installed version from memory. */
-  void restoreLiveMarker() throws IOException {
-    writeLiveMarker(live);
+  void rewriteInstalledVersionFile() throws IOException {
+    writeInstalledVersionFile(live);
   }
 
-  private void writeLiveMarker(FileSetVersionMarker next) throws IOException {
+  private void writeInstalledVersionFile(FileSetVersionMarker next) throws IOException {
     next.write(liveFile, writeObserver);
     live = next;
-    liveStat = statLiveMarkerFile();
+    liveStat = statInstalledVersionFile();
     lastMountId = currentMountId();
   }
 
@@ -116,7 +118,7 @@ final class FileSetVersionMarkers {
    * Returns whether a version switch has started but not finished. The directory then matches no
    * version.
    */
-  boolean isSwitchInProgress() {
+  boolean isVersionInstallInProgress() {
     return Files.exists(journalFile);
   }
 
@@ -124,7 +126,7 @@ final class FileSetVersionMarkers {
    * Returns the target of an unfinished version switch, if any. The target may equal the installed
    * version.
    */
-  Optional<FileSetVersionMarker> journalMarker() throws IOException {
+  Optional<FileSetVersionMarker> readUnfinishedInstallTarget() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
     }
@@ -140,12 +142,12 @@ final class FileSetVersionMarkers {
     return journal;
   }
 
-  void beginSwitch(FileSetVersionMarker next) throws IOException {
+  void recordVersionInstallStarted(FileSetVersionMarker next) throws IOException {
     next.write(journalFile, writeObserver);
   }
 
-  void finishSwitch(FileSetVersionMarker next) throws IOException {
-    writeLiveMarker(next);
+  void recordVersionInstallFinished(FileSetVersionMarker next) throws IOException {
+    writeInstalledVersionFile(next);
     writeObserver.beforeWrite("end the journal");
     Files.deleteIfExists(journalFile);
   }

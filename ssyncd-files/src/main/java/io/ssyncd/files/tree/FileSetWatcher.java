@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides when a file set's directory must be scanned. inotify events can be lost, so scans are
- * also due periodically. Used by one thread, but other threads may call {@link #isFullyWatched} and
- * read the count of inotify queue overflows.
+ * also due periodically. Used by one thread, but other threads may call {@link
+ * #areAllDirectoriesWatched} and read the count of inotify queue overflows.
  */
 final class FileSetWatcher implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(FileSetWatcher.class);
@@ -90,7 +90,7 @@ final class FileSetWatcher implements Closeable {
     this.scanDelay = new Backoff(settle, WATCHED_SCAN_INTERVAL, Duration.ofMillis(100));
     this.debouncer = new EditDebouncer(settle, nanoClock);
     this.service = open(root);
-    this.directoryKey = readDirectoryKey();
+    this.directoryKey = readRootDeviceAndInode();
     this.scannedNanos = nanoClock.getAsLong();
     // Backdate the last change by one quiet period, so that the first scan is due immediately.
     this.changedNanos = scannedNanos - settle.toNanos();
@@ -193,17 +193,17 @@ final class FileSetWatcher implements Closeable {
   }
 
   /** Starts a background thread that runs the callback whenever inotify events are pending. */
-  void onChange(Runnable listener) {
+  void startNotifyingOfFileChanges(Runnable listener) {
     WatchService from = service;
     if (from != null) {
       Threads.startDaemon("files-watch", () -> notifyListenerUntilClosed(from, listener));
     }
   }
 
-  private void notifyListenerUntilClosed(WatchService from, Runnable listener) {
+  private void notifyListenerUntilClosed(WatchService watchService, Runnable listener) {
     try {
       while (true) {
-        signalledKeys.add(from.take());
+        signalledKeys.add(watchService.take());
         listener.run();
         // The sleep limits how often the listener runs, because a program may write files
         // continuously.
@@ -219,7 +219,7 @@ final class FileSetWatcher implements Closeable {
    * compares these values to detect that the directory was replaced, because inotify does not
    * report that.
    */
-  private @Nullable Object readDirectoryKey() {
+  private @Nullable Object readRootDeviceAndInode() {
     try {
       return Files.readAttributes(root, BasicFileAttributes.class).fileKey();
     } catch (IOException e) {
@@ -229,7 +229,7 @@ final class FileSetWatcher implements Closeable {
 
   /** Consumes the pending inotify events, and returns whether any of them requires a scan. */
   private boolean drainEvents() {
-    Object now = readDirectoryKey();
+    Object now = readRootDeviceAndInode();
     boolean any = !Objects.equals(now, directoryKey);
     directoryKey = now;
     for (WatchKey key = pollSignalledWatchKey(); key != null; key = pollSignalledWatchKey()) {
@@ -315,11 +315,12 @@ final class FileSetWatcher implements Closeable {
     fullyWatched = all;
   }
 
-  private void registerDirectory(WatchService by, Path directory, Set<WatchKey> to)
-      throws IOException {
+  private void registerDirectory(
+      WatchService watchService, Path directory, Set<WatchKey> registeredKeys) throws IOException {
     try {
       // Registering an already watched directory returns its existing key.
-      to.add(directory.register(by, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
+      registeredKeys.add(
+          directory.register(watchService, ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (NoSuchFileException | NotDirectoryException e) {
       markChanged(); // The directory to watch was deleted after the scan, so schedule another scan.
     }
@@ -362,7 +363,7 @@ final class FileSetWatcher implements Closeable {
     scanDelay.increase();
   }
 
-  boolean isFullyWatched() {
+  boolean areAllDirectoriesWatched() {
     return fullyWatched;
   }
 

@@ -80,9 +80,10 @@ final class JournaledTreeSwitcher {
   }
 
   /** Records the local edits that a scan found, unless a version switch is in progress. */
-  void recordLocalEdits(FileSetScanResult found) throws IOException {
-    if (!markers.isSwitchInProgress()) {
-      history.recordDirectoryState(markers.liveMarker().manifest().byPath(), found.entries);
+  void recordLocalEdits(FileSetScanResult scanResult) throws IOException {
+    if (!markers.isVersionInstallInProgress()) {
+      history.recordDirectoryState(
+          markers.installedVersionMarker().manifest().byPath(), scanResult.entries);
     }
   }
 
@@ -93,12 +94,12 @@ final class JournaledTreeSwitcher {
    *     replacing or deleting it; newer edits of other files are kept
    * @return whether any local edit was saved as a conflict copy
    */
-  boolean switchTo(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
+  boolean installVersion(SwitchPlan requested, Manifest next, @Nullable FileSetScanResult found)
       throws IOException {
-    FileSetVersionMarker installed = markers.liveMarker();
-    FileSetVersionMarker unfinished = markers.journalMarker().orElse(null);
+    FileSetVersionMarker installed = markers.installedVersionMarker();
+    FileSetVersionMarker unfinished = markers.readUnfinishedInstallTarget().orElse(null);
     FileSetVersionMarker target =
-        new FileSetVersionMarker(requested.version(), installed.abandoned(), next);
+        new FileSetVersionMarker(requested.version(), installed.leftoverDirectories(), next);
     FileSetScanResult live = found == null ? scanLiveDirectory(target) : found;
     recordLocalEdits(live);
     Cause cause = requested.cause();
@@ -109,16 +110,17 @@ final class JournaledTreeSwitcher {
         // An earlier installation was interrupted. Do not merge local edits into the new version,
         // because the partly installed files would be mistaken for such edits.
         cause = Cause.INTERRUPTED;
-      } else if (isMissingMostFiles(installed, live)) {
+      } else if (isLiveDirectoryMissingMostFiles(installed, live)) {
         cause = Cause.EMPTIED;
       }
     }
-    SwitchPlan plan = new SwitchPlan(target.version(), cause, requested.preserveBase());
+    SwitchPlan plan =
+        new SwitchPlan(target.version(), cause, requested.treatInstalledFilesAsLocalEdits());
     ensureMetadataDirectory();
     writeObserver.beforeWrite("write plan");
     plan.write(planFile);
-    markers.beginSwitch(target);
-    return executeSwitch(
+    markers.recordVersionInstallStarted(target);
+    return executeVersionInstall(
         target, plan, unfinished == null ? Manifest.EMPTY : unfinished.manifest(), live);
   }
 
@@ -126,10 +128,12 @@ final class JournaledTreeSwitcher {
    * Returns whether more than half of the installed version's files are missing. Such a loss is
    * treated as an accident, so the files are restored instead of staying deleted.
    */
-  private boolean isMissingMostFiles(FileSetVersionMarker installed, FileSetScanResult live) {
+  private boolean isLiveDirectoryMissingMostFiles(
+      FileSetVersionMarker installed, FileSetScanResult live) {
     try {
       FileContentCollector.rejectMassDeletion(
-          scanner.filterByOnlySetting(installed.manifest()), Manifest.of(live.entries.values()));
+          scanner.keepPathsMatchingIncludePatterns(installed.manifest()),
+          Manifest.of(live.entries.values()));
       return false;
     } catch (RefusedException e) {
       return true;
@@ -138,7 +142,7 @@ final class JournaledTreeSwitcher {
 
   private FileSetScanResult scanLiveDirectory(FileSetVersionMarker next) throws IOException {
     try {
-      return scanner.scan(ScanDepth.CHANGED_FILES, next.abandoned());
+      return scanner.scan(ScanDepth.CHANGED_FILES, next.leftoverDirectories());
     } catch (RefusedException e) {
       // The scanner throws RefusedException only if the file set's directory is missing. That is a
       // disk problem and not a rejection of the files, so convert it to an IOException.
@@ -150,28 +154,29 @@ final class JournaledTreeSwitcher {
    * Completes the installation of a version if it was interrupted. First rewrites the file that
    * records the installed version, if that file was deleted or replaced.
    */
-  void recoverInterruptedSwitch() throws IOException {
-    if (markers.isLiveMarkerLost()) {
+  void finishInterruptedVersionInstall() throws IOException {
+    if (markers.wasMarkerFileDeletedOrReplaced()) {
       ensureMetadataDirectory();
-      markers.restoreLiveMarker();
+      markers.rewriteInstalledVersionFile();
       conflictCopies.sync();
     }
-    FileSetVersionMarker target = markers.journalMarker().orElse(null);
+    FileSetVersionMarker target = markers.readUnfinishedInstallTarget().orElse(null);
     if (target != null) {
       log.info(
           "File set {}: completing the interrupted installation of version {}.",
           set.name(),
           target.version());
       SwitchPlan plan = SwitchPlan.read(planFile, target.version());
-      boolean unused = executeSwitch(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
+      boolean unused =
+          executeVersionInstall(target, plan, Manifest.EMPTY, scanLiveDirectory(target));
     }
   }
 
-  private boolean executeSwitch(
+  private boolean executeVersionInstall(
       FileSetVersionMarker next, SwitchPlan plan, Manifest unfinished, FileSetScanResult live)
       throws IOException {
-    FileSetVersionMarker installed = markers.liveMarker();
-    Manifest selected = scanner.filterByOnlySetting(next.manifest());
+    FileSetVersionMarker installed = markers.installedVersionMarker();
+    Manifest selected = scanner.keepPathsMatchingIncludePatterns(next.manifest());
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
         plan.cause().keepsNonConflictingEdits()
@@ -184,7 +189,7 @@ final class JournaledTreeSwitcher {
     ReplacedFileGuard outgoing =
         new ReplacedFileGuard(
             set.path(), conflictCopies, writeObserver, installed.version(), next.version());
-    recordUndoneChanges(plan, trees, live);
+    recordLocalChangesAboutToBeUndone(plan, trees, live);
     LiveDirectoryUpdate update;
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
         SecureDirectoryTree metadataTree =
@@ -195,8 +200,9 @@ final class JournaledTreeSwitcher {
       update.run();
     }
     NativeFiles.syncFileSystem(metadataDirectory);
-    markers.finishSwitch(
-        new FileSetVersionMarker(next.version(), update.abandonedDirectories(), next.manifest()));
+    markers.recordVersionInstallFinished(
+        new FileSetVersionMarker(
+            next.version(), update.directoriesKeptForExcludedFiles(), next.manifest()));
     history.recordDirectoryState(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
     staged.delete();
@@ -208,18 +214,18 @@ final class JournaledTreeSwitcher {
    * Records the local deletions, owner changes and mode changes that a switch will undo, before the
    * switch changes any file.
    */
-  private void recordUndoneChanges(
+  private void recordLocalChangesAboutToBeUndone(
       SwitchPlan plan, LiveDirectoryUpdate.ComparedManifests trees, FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
     // Local edits are normally found by comparing the directory with the installed version. The
     // member that published the very first version has no version installed yet. It compares with
     // the incoming version instead, which was made from its own directory.
-    boolean authored = installedVersion == 0 && plan.preserveBase();
+    boolean authored = installedVersion == 0 && plan.treatInstalledFilesAsLocalEdits();
     Map<String, TreeEntry> base = (authored ? trees.incoming() : trees.base().manifest()).byPath();
     Map<String, TreeEntry> merged = trees.merged().byPath();
-    Map<String, TreeEntry> unfinished = trees.unfinished().byPath();
-    Map<String, String> local = UndoneChanges.findUndone(base, live.entries, merged);
+    Map<String, TreeEntry> unfinished = trees.interruptedInstallTarget().byPath();
+    Map<String, String> local = UndoneChanges.findRevertedChanges(base, live.entries, merged);
     local.keySet().removeIf(path -> PublishableTree.isAtOrBelow(live.unsupported, path));
     if (!unfinished.isEmpty()) {
       local
@@ -238,7 +244,7 @@ final class JournaledTreeSwitcher {
     conflictCopies.recordUndoneChanges(local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
-          UndoneChanges.findUndone(base, trees.incoming().byPath(), merged);
+          UndoneChanges.findRevertedChanges(base, trees.incoming().byPath(), merged);
       // The incoming version deletes these paths, but this member keeps its own files. Do not
       // report a conflict for a path that this member also deleted and then created again, because
       // the new file is newer than the deletion.
@@ -254,15 +260,16 @@ final class JournaledTreeSwitcher {
    * read from the blob store. A change is skipped if the live directory still has it, or if it is
    * already saved.
    */
-  void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest before)
-      throws IOException {
-    FileSetVersionMarker installed = markers.liveMarker();
+  void saveRolledBackChangesAsConflictCopies(
+      long version, Manifest rolledBack, Manifest manifestBeforeChanges) throws IOException {
+    FileSetVersionMarker installed = markers.installedVersionMarker();
     Map<String, TreeEntry> live = scanLiveDirectory(installed).entries;
-    Map<String, TreeEntry> base = scanner.filterByOnlySetting(before).byPath();
-    Map<String, TreeEntry> edited = scanner.filterByOnlySetting(rolledBack).byPath();
+    Map<String, TreeEntry> base =
+        scanner.keepPathsMatchingIncludePatterns(manifestBeforeChanges).byPath();
+    Map<String, TreeEntry> edited = scanner.keepPathsMatchingIncludePatterns(rolledBack).byPath();
     ensureMetadataDirectory();
     conflictCopies.recordUndoneChanges(
-        UndoneChanges.findUndone(base, edited, live),
+        UndoneChanges.findRevertedChanges(base, edited, live),
         Cause.ROLLED_BACK,
         version,
         installed.version());
@@ -305,7 +312,8 @@ final class JournaledTreeSwitcher {
   void markInstalled(long version, Manifest publishedManifest, @Nullable FileSetScanResult found)
       throws IOException {
     FileSetVersionMarker next =
-        new FileSetVersionMarker(version, markers.liveMarker().abandoned(), publishedManifest);
+        new FileSetVersionMarker(
+            version, markers.installedVersionMarker().leftoverDirectories(), publishedManifest);
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver)) {
       FileSetScanResult live = found == null ? scanLiveDirectory(next) : found;
       for (TreeEntry entry : publishedManifest.entries()) {
@@ -316,7 +324,7 @@ final class JournaledTreeSwitcher {
       }
     }
     ensureMetadataDirectory();
-    markers.finishSwitch(next);
+    markers.recordVersionInstallFinished(next);
     new StagedTree(metadataDirectory, version, blobs, writeObserver).delete();
   }
 }

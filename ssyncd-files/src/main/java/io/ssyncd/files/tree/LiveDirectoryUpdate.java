@@ -56,12 +56,16 @@ final class LiveDirectoryUpdate {
    * The manifests that a version switch compares.
    *
    * @param base the previously installed version
-   * @param unfinished the target of an earlier switch that could not be completed, or empty
+   * @param interruptedInstallTarget the target of an earlier switch that could not be completed, or
+   *     empty
    * @param incoming the version to install
    * @param merged the incoming version plus the local edits that are kept
    */
   record ComparedManifests(
-      FileSetVersionMarker base, Manifest unfinished, Manifest incoming, Manifest merged) {}
+      FileSetVersionMarker base,
+      Manifest interruptedInstallTarget,
+      Manifest incoming,
+      Manifest merged) {}
 
   /**
    * Creates the update without changing the disk.
@@ -87,7 +91,7 @@ final class LiveDirectoryUpdate {
     this.wanted = trees.merged().byPath();
     this.incoming = trees.incoming().byPath();
     this.base = trees.base().manifest().byPath();
-    this.unfinished = trees.unfinished().byPath();
+    this.unfinished = trees.interruptedInstallTarget().byPath();
     this.baseVersion = trees.base().version();
     this.version = plan.version();
     this.staged = staged;
@@ -157,7 +161,7 @@ final class LiveDirectoryUpdate {
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
         conflictCopies.preserveByLink(
-            root.resolve(path), path, conflictCauseFor(found), baseVersion, version);
+            root.resolve(path), path, chooseConflictCopyCause(found), baseVersion, version);
         savedConflictCopy = true;
       }
     }
@@ -165,7 +169,7 @@ final class LiveDirectoryUpdate {
   }
 
   /** Returns the directories that could not be deleted because they contain ignored files. */
-  Set<String> abandonedDirectories() {
+  Set<String> directoriesKeptForExcludedFiles() {
     return abandoned;
   }
 
@@ -208,7 +212,7 @@ final class LiveDirectoryUpdate {
     if (current.fileType() != FileStat.DIRECTORY) {
       saveConflictCopyIfEdited(path, current);
       replacedFileGuard.recordOriginalPath(path);
-      tree.remove(path, metadataTree);
+      tree.moveFileToMetadataDirectory(path, metadataTree);
       replacedFileGuard.discardReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
@@ -228,7 +232,7 @@ final class LiveDirectoryUpdate {
   private void moveToConflictCopy(String path) throws IOException {
     tree.closeSubdirectories();
     conflictCopies.preserveByMove(
-        root.resolve(path), path, conflictCauseFor(null), baseVersion, version);
+        root.resolve(path), path, chooseConflictCopyCause(null), baseVersion, version);
     savedConflictCopy = true;
   }
 
@@ -321,7 +325,7 @@ final class LiveDirectoryUpdate {
                 // report the deletion as overwritten.
                 .type()) {
       conflictCopies.recordUndoneChanges(
-          Map.of(path, UndoneChanges.DELETED), conflictCauseFor(null), baseVersion, version);
+          Map.of(path, UndoneChanges.DELETED), chooseConflictCopyCause(null), baseVersion, version);
       conflictCopies.sync();
     }
     replacedFileGuard.recordOriginalPath(path);
@@ -344,7 +348,7 @@ final class LiveDirectoryUpdate {
       conflictCopies.preserveByLink(
           root.resolve(path),
           path,
-          edited ? conflictCauseFor(found) : Cause.BEING_WRITTEN,
+          edited ? chooseConflictCopyCause(found) : Cause.BEING_WRITTEN,
           baseVersion,
           version);
       conflictCopies.sync();
@@ -355,7 +359,7 @@ final class LiveDirectoryUpdate {
   private boolean hasContentOfKnownVersion(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
-        || (!plan.preserveBase()
+        || (!plan.treatInstalledFilesAsLocalEdits()
             && (ThreeWayMerge.hasSameContent(found, base.get(path))
                 || ThreeWayMerge.hasSameContent(found, unfinished.get(path))));
   }
@@ -365,7 +369,7 @@ final class LiveDirectoryUpdate {
    * this is the reason why the version is being installed. During a rollback, a file that a user
    * edited after the failed version was installed gets the cause {@code CONFLICT} instead.
    */
-  private Cause conflictCauseFor(@Nullable TreeEntry found) {
+  private Cause chooseConflictCopyCause(@Nullable TreeEntry found) {
     return plan.cause() == Cause.ROLLED_BACK
             && (found == null || !ThreeWayMerge.hasSameContent(found, base.get(found.path())))
         ? Cause.CONFLICT

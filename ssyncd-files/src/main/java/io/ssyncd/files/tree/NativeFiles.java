@@ -85,16 +85,16 @@ final class NativeFiles {
     int flags = OpenFlags.O_NOFOLLOW.intValue() | OpenFlags.O_NONBLOCK.intValue();
     int fd = LIBC.open(file.toString(), flags | OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
-      return warnLeaseUnavailable(file);
+      return warnThatWritersCannotBeDetected(file);
     }
     try {
       // If a process opens the file for writing during the lease, the kernel signals this process.
       // The default SIGIO would kill the daemon, whereas SIGURG is ignored.
       if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
-        return warnLeaseUnavailable(file);
+        return warnThatWritersCannotBeDetected(file);
       }
       if (LIBC.fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
-        return lastErrno() == Errno.EAGAIN.intValue() || warnLeaseUnavailable(file);
+        return lastErrno() == Errno.EAGAIN.intValue() || warnThatWritersCannotBeDetected(file);
       }
       LIBC.fcntl(fd, F_SETLEASE, F_UNLCK);
       return false;
@@ -103,7 +103,7 @@ final class NativeFiles {
     }
   }
 
-  private static boolean warnLeaseUnavailable(Path file) {
+  private static boolean warnThatWritersCannotBeDetected(Path file) {
     int error = lastErrno();
     if (error != Errno.ENOENT.intValue() && !LEASE_WARNING_LOGGED.getAndSet(true)) {
       log.warn(
@@ -170,7 +170,7 @@ final class NativeFiles {
    * Returns an extended attribute, or an empty array if the attribute or the file does not exist.
    * Does not follow symbolic links.
    */
-  static byte[] getAttribute(Path file, String name) throws IOException {
+  static byte[] getExtendedAttribute(Path file, String name) throws IOException {
     byte[] path = toCString(file.toString());
     byte[] value = new byte[0];
     long size = LIBC.lgetxattr(path, name, value, 0);
@@ -184,15 +184,15 @@ final class NativeFiles {
     return Arrays.copyOf(value, (int) Math.max(size, 0));
   }
 
-  static void setAttribute(Path file, String name, byte[] value) throws IOException {
+  static void setExtendedAttribute(Path file, String name, byte[] value) throws IOException {
     if (LIBC.lsetxattr(toCString(file.toString()), name, value, value.length, 0) < 0) {
       throw exceptionFromErrno("set " + name + " of", file.toString());
     }
   }
 
   /** Removes an extended attribute if the file has it. */
-  static void removeAttribute(Path file, String name) throws IOException {
-    if (getAttribute(file, name).length > 0
+  static void removeExtendedAttribute(Path file, String name) throws IOException {
+    if (getExtendedAttribute(file, name).length > 0
         && LIBC.lremovexattr(toCString(file.toString()), name) < 0
         && !errnoIndicatesMissingAttribute()) {
       throw exceptionFromErrno("remove " + name + " of", file.toString());

@@ -33,7 +33,7 @@ final class PosixAcls {
    * to the file mode.
    */
   static boolean hasAccessAcl(Path file) throws IOException {
-    return NativeFiles.getAttribute(file, ACCESS).length > 0;
+    return NativeFiles.getExtendedAttribute(file, ACCESS).length > 0;
   }
 
   /**
@@ -43,7 +43,8 @@ final class PosixAcls {
    */
   static void copyAclRestrictedToMode(Path from, Path to, int mode) throws IOException {
     ByteBuffer acl =
-        ByteBuffer.wrap(NativeFiles.getAttribute(from, ACCESS)).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer.wrap(NativeFiles.getExtendedAttribute(from, ACCESS))
+            .order(ByteOrder.LITTLE_ENDIAN);
     for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
       int oldPermissions = acl.getShort(at + 2);
       int newPermissions =
@@ -56,7 +57,7 @@ final class PosixAcls {
       acl.putShort(at + 2, (short) (newPermissions & 7));
     }
     if (acl.limit() > 0) {
-      NativeFiles.setAttribute(to, ACCESS, acl.array());
+      NativeFiles.setExtendedAttribute(to, ACCESS, acl.array());
     }
   }
 
@@ -68,8 +69,8 @@ final class PosixAcls {
   static void makePrivate(Path parent, String name) throws IOException {
     try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {
       Path path = directory.path();
-      NativeFiles.removeAttribute(path, DEFAULT);
-      NativeFiles.removeAttribute(path, ACCESS);
+      NativeFiles.removeExtendedAttribute(path, DEFAULT);
+      NativeFiles.removeExtendedAttribute(path, ACCESS);
       FileStat stat = FileStat.of(path);
       if (stat.uid() != NativeFiles.effectiveUid()) {
         Path unused = Files.setAttribute(path, "unix:uid", NativeFiles.effectiveUid());

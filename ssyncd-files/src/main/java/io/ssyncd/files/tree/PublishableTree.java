@@ -54,17 +54,17 @@ final class PublishableTree {
         complete ? scan.manifest() : mergeScanWithInstalledEntries(base.manifest().byPath());
   }
 
-  private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> before)
+  private Manifest mergeScanWithInstalledEntries(Map<String, TreeEntry> installedEntries)
       throws RefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);
     // The scan skips file names that the JVM's locale cannot decode. Published files with such
     // names must then keep their published state, instead of counting as deleted.
     boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
-    for (TreeEntry entry : before.values()) {
+    for (TreeEntry entry : installedEntries.values()) {
       if (isWithheldFromPublishing(entry.path())
           || (hasUndecodableNames && !FileNameEncoding.canEncode(entry.path()))) {
-        putWithParents(entry, before, all);
+        copyEntryAndMissingParents(entry, installedEntries, all);
       }
     }
     causes.forEach(
@@ -72,7 +72,7 @@ final class PublishableTree {
           TreeEntry here = scan.entries.get(path);
           if (cause != Cause.CHANGING
               || here == null
-              || !here.equalsIgnoringTime(before.get(path))) {
+              || !here.equalsIgnoringTime(installedEntries.get(path))) {
             withheld.add(new WithheldPath(path, cause));
           }
         });
@@ -87,16 +87,16 @@ final class PublishableTree {
    * entry's parent directories if they were deleted or replaced locally.
    *
    * @param before the entries of the installed version, by path
-   * @param all the entries to publish, by path
+   * @param targetEntries the entries to publish, by path
    */
-  private static void putWithParents(
-      TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> all) {
-    all.put(entry.path(), entry);
+  private static void copyEntryAndMissingParents(
+      TreeEntry entry, Map<String, TreeEntry> before, Map<String, TreeEntry> targetEntries) {
+    targetEntries.put(entry.path(), entry);
     TreeEntry parent = before.get(TreeRules.parentPath(entry.path()));
     if (parent != null) {
-      TreeEntry now = all.get(parent.path());
+      TreeEntry now = targetEntries.get(parent.path());
       if (now == null || now.type() != Type.DIRECTORY) {
-        putWithParents(parent, before, all);
+        copyEntryAndMissingParents(parent, before, targetEntries);
       }
     }
   }
@@ -112,7 +112,7 @@ final class PublishableTree {
   }
 
   /** Returns a copy that also leaves the given paths unpublished. */
-  PublishableTree withWithheldPaths(Collection<String> changing) throws RefusedException {
+  PublishableTree withPathsLeftUnpublished(Collection<String> changing) throws RefusedException {
     return new PublishableTree(scan, base, causes, changing);
   }
 
@@ -133,7 +133,7 @@ final class PublishableTree {
    * left out because it keeps changing is omitted from this list while it equals its published
    * state.
    */
-  List<WithheldPath> withheldPaths() {
+  List<WithheldPath> pathsLeftUnpublished() {
     return List.copyOf(withheld);
   }
 }

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Builds the file tree that this member publishes from scans of the live directory. For each file
  * that is still changing, it decides whether to wait for the file or to publish without it. Used
- * only by the file set's thread, except for {@link #withheldPaths}.
+ * only by the file set's thread, except for {@link #pathsLeftUnpublished}.
  */
 final class PublishableTreeBuilder {
   private final Path root;
@@ -33,7 +33,7 @@ final class PublishableTreeBuilder {
   /** Scans the live directory. */
   @FunctionalInterface
   interface ScanResultSupplier {
-    FileSetScanResult read() throws IOException, RefusedException;
+    FileSetScanResult scanDirectory() throws IOException, RefusedException;
   }
 
   /** Supplies the marker of the version that is installed in the live directory. */
@@ -56,15 +56,15 @@ final class PublishableTreeBuilder {
     scanned = null;
     List<WithheldPath> awaited = List.of();
     try {
-      FileSetScanResult found = directoryScan.read();
+      FileSetScanResult found = directoryScan.scanDirectory();
       watch.watchDirectories(directoriesToWatch(found));
       watch.processEventsDuringScan();
       FileSetVersionMarker live = base.get();
       Set<String> unstablePaths =
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited = findOpenFilesThatDelayPublishing(found, debouncer::mayPublishingSkipChangingPath);
-      List<WithheldPath> report = new ArrayList<>(snapshot.withheldPaths());
+      awaited = findOpenFilesThatDelayPublishing(found, debouncer::canPublishWithoutWaitingFor);
+      List<WithheldPath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
           .filter(each -> each.cause() == Cause.OPEN)
@@ -120,14 +120,13 @@ final class PublishableTreeBuilder {
    * @throws RefusedException if a file is open for writing and the maximum wait for it has not
    *     expired
    */
-  PublishableTree buildWithoutQuietPeriod(FileSetScanResult found, FileSetVersionMarker base)
-      throws RefusedException {
+  PublishableTree buildWithoutWaitingForEditsToStop(
+      FileSetScanResult found, FileSetVersionMarker base) throws RefusedException {
     watch.processEvents();
     PublishableTree snapshot =
         new PublishableTree(found, base, debouncer.recentlyDeletedPaths(found, base.manifest()));
     List<WithheldPath> awaited =
-        findOpenFilesThatDelayPublishing(
-            found, debouncer::mayReloadOrManualPublishSkipChangingPath);
+        findOpenFilesThatDelayPublishing(found, debouncer::canReloadOrManualPublishStopWaitingFor);
     if (!awaited.isEmpty()) {
       throw WithheldPath.toException("", awaited);
     }
@@ -140,15 +139,16 @@ final class PublishableTreeBuilder {
    *
    * @throws RefusedException if any other file has changed since the scan
    */
-  PublishableTree storeContents(PublishableTree snapshot) throws IOException, RefusedException {
-    List<String> changed = collector.storeContents(root, snapshot.manifest());
+  PublishableTree copyFilesToBlobStore(PublishableTree snapshot)
+      throws IOException, RefusedException {
+    List<String> changed = collector.storeContentsAndListChangedPaths(root, snapshot.manifest());
     for (String path : changed) {
-      if (!debouncer.mayReloadOrManualPublishSkipChangingPath(path)
+      if (!debouncer.canReloadOrManualPublishStopWaitingFor(path)
           && !snapshot.isWithheldFromPublishing(path)) {
         throw FileContentCollector.changedWhileReadingException(path);
       }
     }
-    return changed.isEmpty() ? snapshot : snapshot.withWithheldPaths(changed);
+    return changed.isEmpty() ? snapshot : snapshot.withPathsLeftUnpublished(changed);
   }
 
   /**
@@ -160,10 +160,11 @@ final class PublishableTreeBuilder {
   Manifest storeAllFilesIncludingUnpublishable(
       PublishableTree snapshot, FileSetScanResult found, FileSetVersionMarker base)
       throws IOException, RefusedException {
-    PublishableTree unused = storeContents(snapshot);
+    PublishableTree unused = copyFilesToBlobStore(snapshot);
     Map<String, TreeEntry> entries = new HashMap<>(found.entries);
     Map<String, TreeEntry> before = base.manifest().byPath();
-    for (String path : collector.storeContents(root, Manifest.of(entries.values()))) {
+    for (String path :
+        collector.storeContentsAndListChangedPaths(root, Manifest.of(entries.values()))) {
       TreeEntry published = before.get(path);
       if (published != null && published.type() == Type.FILE) {
         entries.put(path, published);
@@ -188,14 +189,14 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::mayReloadOrManualPublishSkipChangingPath);
+    return !edited.stream().allMatch(debouncer::canReloadOrManualPublishStopWaitingFor);
   }
 
   /**
    * Returns the paths that the last scan left out of publishing. An open file is not listed while
    * publishing is still waiting for it to be closed.
    */
-  List<WithheldPath> withheldPaths() {
+  List<WithheldPath> pathsLeftUnpublished() {
     return withheld;
   }
 }

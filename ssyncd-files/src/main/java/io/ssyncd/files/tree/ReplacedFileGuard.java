@@ -133,14 +133,14 @@ final class ReplacedFileGuard {
     conflictCopies.sync();
   }
 
-  private void saveConflictCopyIfModifiedThenDelete(String path, boolean written)
+  private void saveConflictCopyIfModifiedThenDelete(String path, boolean wasModified)
       throws IOException {
     if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
       conflictCopies.preserveByMove(file, path, Cause.BEING_WRITTEN, base, version);
       preserved = true;
       return;
     }
-    if (written) {
+    if (wasModified) {
       conflictCopies.preserveByLink(file, path, Cause.BEING_WRITTEN, base, version);
       conflictCopies.sync();
       preserved = true;

@@ -79,8 +79,10 @@ final class SecureDirectoryTree implements Closeable {
     return levels.element().stream();
   }
 
-  private static boolean isAtOrBelow(String above, String path) {
-    return above.isEmpty() || path.equals(above) || path.startsWith(above + "/");
+  private static boolean isAtOrBelow(String ancestorPath, String path) {
+    return ancestorPath.isEmpty()
+        || path.equals(ancestorPath)
+        || path.startsWith(ancestorPath + "/");
   }
 
   private static Path fileName(String path) {
@@ -107,7 +109,7 @@ final class SecureDirectoryTree implements Closeable {
    */
   void replace(SecureDirectoryTree metadataTree, String source, String path) throws IOException {
     writeObserver.beforeWrite("rename " + path);
-    inheritLiveAcl(root.resolve(path), metadataTree.root.resolve(source));
+    copyAclToStagedReplacement(root.resolve(path), metadataTree.root.resolve(source));
     // An atomic exchange leaves the old live file at the new file's former path. Therefore first
     // move the new file from the staging directory to a temporary name. Otherwise the old file
     // would end up in the staging directory, where crash recovery would mistake it for the new one.
@@ -126,7 +128,7 @@ final class SecureDirectoryTree implements Closeable {
    * Copies the live file's ACL, if any, to its staged replacement before the replacement becomes
    * visible.
    */
-  private static void inheritLiveAcl(Path live, Path staged) throws IOException {
+  private static void copyAclToStagedReplacement(Path live, Path staged) throws IOException {
     if (Files.isRegularFile(live, LinkOption.NOFOLLOW_LINKS)
         && PosixAcls.hasAccessAcl(live)
         && Files.isRegularFile(staged, LinkOption.NOFOLLOW_LINKS)
@@ -138,7 +140,8 @@ final class SecureDirectoryTree implements Closeable {
   /**
    * Moves a file or symbolic link out of this tree, to {@link #OUTGOING} in {@code metadataTree}.
    */
-  void remove(String path, SecureDirectoryTree metadataTree) throws IOException {
+  void moveFileToMetadataDirectory(String path, SecureDirectoryTree metadataTree)
+      throws IOException {
     writeObserver.beforeWrite("delete " + path);
     openParent(path)
         .move(fileName(path), metadataTree.levels.getLast().stream(), fileName(OUTGOING));

@@ -96,10 +96,10 @@ final class StagedTree {
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
       symlinkExcludedFilesForCheckCommand(live.ignored);
-      commandRunner.runCheck(root);
+      commandRunner.runCheckCommand(root);
       for (TreeEntry entry : next.entries()) {
         if (entry.type() != Type.DIRECTORY
-            && (same.contains(entry.path()) || !isUnmodified(entry))) {
+            && (same.contains(entry.path()) || !isUnchangedByCheckCommand(entry))) {
           Files.deleteIfExists(root.resolve(entry.path()));
         }
       }
@@ -110,7 +110,7 @@ final class StagedTree {
    * Returns whether the check command left a staged entry unchanged. A changed entry is created
    * again during the switch.
    */
-  private boolean isUnmodified(TreeEntry entry) throws IOException {
+  private boolean isUnchangedByCheckCommand(TreeEntry entry) throws IOException {
     try {
       FileStat stat = FileStat.of(root.resolve(entry.path()));
       return entry.type() == Type.LINK
@@ -163,7 +163,7 @@ final class StagedTree {
   }
 
   private boolean collectStagedChildEntries(
-      String path, Map<String, TreeEntry> version, List<TreeEntry> to) {
+      String path, Map<String, TreeEntry> version, List<TreeEntry> collectedEntries) {
     Path directory = root.resolve(path);
     String[] names =
         Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS) ? directory.toFile().list() : null;
@@ -175,7 +175,7 @@ final class StagedTree {
       if (entry == null) {
         return false;
       }
-      to.add(entry);
+      collectedEntries.add(entry);
     }
     return true;
   }
@@ -248,12 +248,12 @@ final class StagedTree {
    * staging directory's {@code .ssyncd} subdirectory, where the live directory is bind-mounted
    * during the check.
    */
-  private void symlinkExcludedFilesForCheckCommand(Set<String> ignored) throws IOException {
-    if (ignored.isEmpty()) {
+  private void symlinkExcludedFilesForCheckCommand(Set<String> excludedPaths) throws IOException {
+    if (excludedPaths.isEmpty()) {
       return;
     }
     Files.createDirectory(root.resolve(TreeRules.METADATA_DIRECTORY));
-    for (String path : ignored) {
+    for (String path : excludedPaths) {
       Path to = root.resolve(path);
       if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !isStaged(path)) {
         String up = "../".repeat(path.split("/", -1).length - 1);

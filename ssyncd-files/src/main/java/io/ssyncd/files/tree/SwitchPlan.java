@@ -15,10 +15,10 @@ import java.nio.file.Path;
  * on disk, so that crash recovery makes the same decisions. It is kept apart from the journal file,
  * whose format must stay compatible with ssyncd 1.0.0.
  *
- * @param preserveBase whether files that equal the previously installed version must also be
- *     treated as local edits
+ * @param treatInstalledFilesAsLocalEdits whether files that equal the previously installed version
+ *     must also be treated as local edits
  */
-record SwitchPlan(long version, Cause cause, boolean preserveBase) {
+record SwitchPlan(long version, Cause cause, boolean treatInstalledFilesAsLocalEdits) {
   /**
    * Returns the stored plan for a version. If there is none, returns a plan that moves all local
    * edits to conflict copies.
@@ -38,7 +38,7 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
         }
       }
     }
-    return new SwitchPlan(version, Cause.INTERRUPTED, /* preserveBase= */ false);
+    return new SwitchPlan(version, Cause.INTERRUPTED, /* treatInstalledFilesAsLocalEdits= */ false);
   }
 
   /**
@@ -53,6 +53,6 @@ record SwitchPlan(long version, Cause cause, boolean preserveBase) {
   }
 
   private String encode() {
-    return version + " " + cause.name() + " " + preserveBase + "\n";
+    return version + " " + cause.name() + " " + treatInstalledFilesAsLocalEdits + "\n";
   }
 }

@@ -39,7 +39,7 @@ class FileSetSettingsDigestTest {
     FileSet part =
         new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of("a"));
 
-    assertThat(FileSetSettingsDigest.of(unrestricted).values())
+    assertThat(FileSetSettingsDigest.of(unrestricted).settingHashes())
         .hasSize(8)
         .element(5)
         .isEqualTo("[*.state]".hashCode());

@@ -62,7 +62,7 @@ class DisplacedTest {
               + " "
               + each.cause()
               + " "
-              + (each.hasCopy() ? two.read(each.copy()) : each.undone()));
+              + (each.hasCopy() ? two.read(each.copy()) : each.undoneOwnerAndMode()));
     }
     return all;
   }

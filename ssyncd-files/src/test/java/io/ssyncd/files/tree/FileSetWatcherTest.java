@@ -79,7 +79,7 @@ class FileSetWatcherTest {
   @Test
   void fileChangeNotifiesListenerAndSchedulesScanAfterQuietPeriod() throws Exception {
     CountDownLatch woken = new CountDownLatch(1);
-    watch.onChange(woken::countDown);
+    watch.startNotifyingOfFileChanges(woken::countDown);
     assertThat(watch.millisUntilScanDue()).isGreaterThan(50_000);
     Files.createFile(dir.resolve("a"));
     assertThat(woken.await(30, TimeUnit.SECONDS)).isTrue();
@@ -106,7 +106,7 @@ class FileSetWatcherTest {
 
   @Test
   void periodicScanIsDueWithoutEvents() {
-    assertThat(watch.isFullyWatched()).isTrue();
+    assertThat(watch.areAllDirectoriesWatched()).isTrue();
     advanceClock(Duration.ofSeconds(55));
     assertThat(watch.isScanDue()).isFalse();
     advanceClock(Duration.ofSeconds(5));
@@ -137,12 +137,12 @@ class FileSetWatcherTest {
     watch.onScanStart();
     watch.watchDirectories(List.of("", "x".repeat(300)));
     watch.onScanEnd(true);
-    assertThat(watch.isFullyWatched()).isFalse();
+    assertThat(watch.areAllDirectoriesWatched()).isFalse();
     assertThat(watch.isScanDue()).isFalse();
     advanceClock(Duration.ofSeconds(10));
     assertThat(watch.isScanDue()).isTrue();
     scan("");
-    assertThat(watch.isFullyWatched()).isTrue();
+    assertThat(watch.areAllDirectoriesWatched()).isTrue();
   }
 
   /** Deployments often prepare a new directory and rename it into place. */

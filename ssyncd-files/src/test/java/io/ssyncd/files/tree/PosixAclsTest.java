@@ -60,7 +60,7 @@ class PosixAclsTest {
   }
 
   private static void setAcl(Path file, int mode, int named) throws IOException {
-    NativeFiles.setAttribute(file, PosixAcls.ACCESS, acl(mode, named));
+    NativeFiles.setExtendedAttribute(file, PosixAcls.ACCESS, acl(mode, named));
   }
 
   private static void chmod(Path file, int mode) throws IOException {
@@ -91,7 +91,7 @@ class PosixAclsTest {
         .hasMessageContaining(
             WithheldPath.describe(List.of(new WithheldPath("shop.key", Cause.ACL))));
 
-    NativeFiles.removeAttribute(key, PosixAcls.ACCESS);
+    NativeFiles.removeExtendedAttribute(key, PosixAcls.ACCESS);
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg", "shop.key");
   }
 
@@ -110,7 +110,7 @@ class PosixAclsTest {
   void newlyInstalledFilesDoNotInheritDefaultAcl() throws Exception {
     Files.createDirectory(two.etc.resolve("certs"));
     for (String each : List.of("", "certs")) {
-      NativeFiles.setAttribute(two.etc.resolve(each), PosixAcls.DEFAULT, acl(0755, 7));
+      NativeFiles.setExtendedAttribute(two.etc.resolve(each), PosixAcls.DEFAULT, acl(0755, 7));
     }
     one.write("a.key", "1").write("certs/b.key", "1").write("new/c.key", "1");
 
@@ -119,7 +119,8 @@ class PosixAclsTest {
     for (String each : List.of("a.key", "certs/b.key", "new", "new/c.key", ".ssyncd")) {
       assertThat(PosixAcls.hasAccessAcl(two.etc.resolve(each))).as(each).isFalse();
     }
-    assertThat(NativeFiles.getAttribute(two.etc.resolve("new"), PosixAcls.DEFAULT)).isEmpty();
+    assertThat(NativeFiles.getExtendedAttribute(two.etc.resolve("new"), PosixAcls.DEFAULT))
+        .isEmpty();
   }
 
   /**
@@ -137,7 +138,7 @@ class PosixAclsTest {
     two.applyVersion(8, next, one);
 
     assertThat(key).hasContent("2");
-    assertThat(NativeFiles.getAttribute(key, PosixAcls.ACCESS)).isEqualTo(acl(0600, 4));
+    assertThat(NativeFiles.getExtendedAttribute(key, PosixAcls.ACCESS)).isEqualTo(acl(0600, 4));
     assertThat(two.tree().scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);
   }
 
@@ -151,9 +152,9 @@ class PosixAclsTest {
 
     two.applyVersion(8, one.collect(), one);
 
-    assertThat(NativeFiles.getAttribute(two.etc.resolve("keys"), PosixAcls.ACCESS))
+    assertThat(NativeFiles.getExtendedAttribute(two.etc.resolve("keys"), PosixAcls.ACCESS))
         .isEqualTo(acl(0700, 5));
-    assertThat(NativeFiles.getAttribute(two.etc.resolve("keys/a"), PosixAcls.ACCESS))
+    assertThat(NativeFiles.getExtendedAttribute(two.etc.resolve("keys/a"), PosixAcls.ACCESS))
         .isEqualTo(acl(0600, 4));
   }
 
@@ -201,7 +202,7 @@ class PosixAclsTest {
     two.applyVersion(8, one.collect(), one);
 
     assertThat(file).hasContent("edited");
-    assertThat(NativeFiles.getAttribute(file, PosixAcls.ACCESS)).isEqualTo(acl(0600, 4));
+    assertThat(NativeFiles.getExtendedAttribute(file, PosixAcls.ACCESS)).isEqualTo(acl(0600, 4));
   }
 
   /**

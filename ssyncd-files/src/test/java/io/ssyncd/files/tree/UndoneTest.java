@@ -67,7 +67,8 @@ class UndoneTest {
   private List<String> describeUndoneChanges() throws IOException {
     List<String> all = new ArrayList<>();
     for (DisplacedEdit each : two.tree().displacedEdits()) {
-      String what = each.hasCopy() ? two.read(each.copy()) : each.undone().split(" and ", -1)[0];
+      String what =
+          each.hasCopy() ? two.read(each.copy()) : each.undoneOwnerAndMode().split(" and ", -1)[0];
       all.add(each.path() + " " + each.cause() + " " + what);
     }
     return all;
@@ -106,7 +107,7 @@ class UndoneTest {
         .hasSize(3)
         .contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
     assertThat(two.tree().displacedEdits())
-        .anyMatch(each -> each.undone().contains("owner 54321:"));
+        .anyMatch(each -> each.undoneOwnerAndMode().contains("owner 54321:"));
     two.tree().dismissConflictCopies();
     assertThat(two.open(DiskWriteObserver.NONE).displacedEdits()).isEmpty();
   }

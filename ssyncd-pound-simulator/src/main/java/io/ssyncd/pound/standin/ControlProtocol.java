@@ -74,26 +74,26 @@ public final class ControlProtocol {
     out.accept(response);
   }
 
-  private String dispatch(CommandTokens w, Consumer<String> out) throws IOException {
-    return switch (w.nextToken()) {
-      case "add", "request", "emergency", "touch", "delete" -> runSessionCommand(w);
-      case "flush", "killbackend", "revive", "disable", "enable" -> runBackendCommand(w);
+  private String dispatch(CommandTokens tokens, Consumer<String> out) throws IOException {
+    return switch (tokens.nextToken()) {
+      case "add", "request", "emergency", "touch", "delete" -> runSessionCommand(tokens);
+      case "flush", "killbackend", "revive", "disable", "enable" -> runBackendCommand(tokens);
       case "traffic" -> {
-        pound.generateTraffic(w.nextInt(), w.nextTokenOr("t"));
+        pound.generateTraffic(tokens.nextInt(), tokens.nextTokenOr("t"));
         yield "ok";
       }
-      case "rate" -> startSteadyTraffic(w);
+      case "rate" -> startSteadyTraffic(tokens);
       case "wait" -> "ok " + rate.join();
       case "expire" -> "ok " + pound.expireSessions();
       case "dump" -> dumpSessions(out);
       case "count" -> "ok " + pound.sessionCount();
-      case "digest" -> "ok " + pound.digest();
+      case "digest" -> "ok " + pound.digestOfSessions();
       case "stats" -> formatStats(pound.stats());
-      case "clock" -> adjustClock(w.nextToken());
+      case "clock" -> adjustClock(tokens.nextToken());
       case "stall" -> setStalled(true);
       case "resume" -> setStalled(false);
       case "stall-after" -> {
-        pound.stallAfterWrites(w.nextInt());
+        pound.stallAfterWrites(tokens.nextInt());
         yield "ok";
       }
       case "restart-worker" -> {
@@ -104,49 +104,49 @@ public final class ControlProtocol {
     };
   }
 
-  private String runSessionCommand(CommandTokens w) {
-    String command = w.commandName();
-    int[] at = w.nextServiceIds();
-    byte[] key = w.nextKey();
+  private String runSessionCommand(CommandTokens tokens) {
+    String command = tokens.commandName();
+    int[] at = tokens.nextServiceIds();
+    byte[] key = tokens.nextKey();
     return switch (command) {
       case "add" -> {
-        pound.add(at[0], at[1], key, w.nextInt());
+        pound.addSession(at[0], at[1], key, tokens.nextInt());
         yield "ok";
       }
-      case "request" -> "ok " + pound.request(at[0], at[1], key);
+      case "request" -> "ok " + pound.simulateClientRequest(at[0], at[1], key);
       case "emergency" -> {
-        pound.simulateEmergencyResponse(at[0], at[1], key);
+        pound.simulateEmergencyBackendResponse(at[0], at[1], key);
         yield "ok";
       }
-      case "touch" -> pound.touch(at[0], at[1], key) ? "ok" : "err no such session";
-      default -> pound.delete(at[0], at[1], key) ? "ok" : "err no such session";
+      case "touch" -> pound.refreshSession(at[0], at[1], key) ? "ok" : "err no such session";
+      default -> pound.deleteSession(at[0], at[1], key) ? "ok" : "err no such session";
     };
   }
 
-  private String runBackendCommand(CommandTokens w) {
-    String command = w.commandName();
-    int l = w.nextInt();
-    int s = w.nextInt();
-    int b = w.nextInt();
+  private String runBackendCommand(CommandTokens tokens) {
+    String command = tokens.commandName();
+    int l = tokens.nextInt();
+    int s = tokens.nextInt();
+    int b = tokens.nextInt();
     return switch (command) {
-      case "flush" -> "ok " + pound.flush(l, s, b);
-      case "killbackend" -> "ok " + pound.killBackend(l, s, b);
+      case "flush" -> "ok " + pound.deleteSessionsOfBackend(l, s, b);
+      case "killbackend" -> "ok " + pound.markBackendDeadAndDeleteSessions(l, s, b);
       case "revive" -> {
         pound.reviveBackend(l, s, b);
         yield "ok";
       }
       default -> {
-        pound.disable(l, s, b, command.equals("disable"));
+        pound.setBackendDisabled(l, s, b, command.equals("disable"));
         yield "ok";
       }
     };
   }
 
-  private String startSteadyTraffic(CommandTokens w) {
-    int perSecond = w.nextInt();
-    Duration duration = Duration.ofSeconds(w.nextInt());
-    String prefix = w.nextTokenOr("r");
-    int distinct = w.hasNext() ? w.nextInt() : Integer.MAX_VALUE;
+  private String startSteadyTraffic(CommandTokens tokens) {
+    int perSecond = tokens.nextInt();
+    Duration duration = Duration.ofSeconds(tokens.nextInt());
+    String prefix = tokens.nextTokenOr("r");
+    int distinct = tokens.hasNext() ? tokens.nextInt() : Integer.MAX_VALUE;
     rate.cancel(false);
     rate = pound.startSteadyTraffic(perSecond, duration, prefix, distinct);
     return "ok";
@@ -158,13 +158,13 @@ public final class ControlProtocol {
     return "ok " + sessions.size();
   }
 
-  private String adjustClock(String to) {
-    if (to.equals("real")) {
+  private String adjustClock(String timeArgument) {
+    if (timeArgument.equals("real")) {
       clock.reset();
-    } else if (to.startsWith("+")) {
-      clock.advance(Long.parseLong(to.substring(1)));
+    } else if (timeArgument.startsWith("+")) {
+      clock.advance(Long.parseLong(timeArgument.substring(1)));
     } else {
-      clock.set(Long.parseLong(to));
+      clock.set(Long.parseLong(timeArgument));
     }
     return "ok";
   }
@@ -184,15 +184,15 @@ public final class ControlProtocol {
         + " blocked="
         + s.blocked()
         + " sent="
-        + s.sent()
+        + s.framesSent()
         + " dumps="
         + s.dumps()
         + " writes="
         + s.writes()
         + " dropped="
-        + s.dropped()
+        + s.droppedWriteFrames()
         + " ignored="
-        + s.ignored();
+        + s.ignoredFrames();
   }
 
   /** The tokens of a command line, consumed from left to right. */
@@ -219,8 +219,8 @@ public final class ControlProtocol {
       return words.get(next++);
     }
 
-    String nextTokenOr(String otherwise) {
-      return hasNext() ? nextToken() : otherwise;
+    String nextTokenOr(String defaultValue) {
+      return hasNext() ? nextToken() : defaultValue;
     }
 
     int nextInt() {

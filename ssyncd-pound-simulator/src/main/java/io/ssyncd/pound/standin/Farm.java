@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the farm's name, which is part of the socket's file name
  * @param listeners the HTTP and HTTPS listeners, in file order
- * @param globals services outside any listener; Pound does not number them, so their events carry
- *     listener 0 and service 0, and dumps omit them
+ * @param globalServices services outside any listener; Pound does not number them, so their events
+ *     carry listener 0 and service 0, and dumps omit them
  */
-public record Farm(String name, List<Listener> listeners, List<Service> globals) {
+public record Farm(String name, List<Listener> listeners, List<Service> globalServices) {
   /**
    * The shortest farm name, in bytes, that overflows the send buffer of Pound 2.8a.15. Pound
    * reserves 55 bytes, of which a frame's fixed fields take 29, leaving 26 for the name.
@@ -23,7 +23,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
 
   public Farm {
     listeners = List.copyOf(listeners);
-    globals = List.copyOf(globals);
+    globalServices = List.copyOf(globalServices);
   }
 
   /** Creates a farm without global services. */
@@ -55,8 +55,8 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
    * @param backends the backends in file order, including redirects
    * @param emergency the backend used when all others are down, or null; it has no id, so its
    *     sessions are reported as backend 0 with its own address
-   * @param path the URL path prefix; if empty, {@link #urlPrefixInListener} derives it from the
-   *     service's position
+   * @param path the URL path prefix; if empty, {@link #urlPrefixForPositionInListener} derives it
+   *     from the service's position
    */
   public record Service(
       String name,
@@ -90,7 +90,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     /**
      * Returns the URL path prefix of this service when it is at the given position in a listener.
      */
-    public String urlPrefixInListener(int position) {
+    public String urlPrefixForPositionInListener(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
@@ -98,7 +98,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
      * Returns the URL path prefix of this service when it is at the given position among the global
      * services.
      */
-    public String urlPrefixAsGlobalService(int position) {
+    public String urlPrefixForGlobalServicePosition(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }
@@ -106,13 +106,13 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
   /**
    * A backend or redirect of a Pound service.
    *
-   * @param content the address that Pound sends in session frames, in {@code inet_ntop} format
+   * @param address the address that Pound sends in session frames, in {@code inet_ntop} format
    *     without a port
    * @param port the TCP port, or 0 for a redirect
    * @param priority the weight, 1 to 9, used to choose a backend for a new session
    * @param disabled whether the backend gets no new sessions ({@code Disabled 1})
    */
-  public record Backend(String content, int port, int priority, boolean disabled) {
+  public record Backend(String address, int port, int priority, boolean disabled) {
     /** The placeholder that Pound uses as the address of a {@code Redirect}. */
     public static final String REDIRECT = "(UNKNOWN)";
 
@@ -120,13 +120,13 @@ public record Farm(String name, List<Listener> listeners, List<Service> globals)
     public static final int DEFAULT_PRIORITY = 5;
 
     /** Returns an enabled backend with the default priority. */
-    public static Backend of(String content, int port) {
-      return new Backend(content, port, DEFAULT_PRIORITY, false);
+    public static Backend of(String address, int port) {
+      return new Backend(address, port, DEFAULT_PRIORITY, false);
     }
 
     /** Returns whether this entry is a {@code Redirect} instead of a real backend. */
     public boolean isRedirect() {
-      return content.equals(REDIRECT);
+      return address.equals(REDIRECT);
     }
   }
 

@@ -93,7 +93,7 @@ public final class Main {
     String name = options.get("farm");
     if (config != null) {
       Farm farm = PoundCfgReader.read(Path.of(config));
-      return name == null ? farm : new Farm(name, farm.listeners(), farm.globals());
+      return name == null ? farm : new Farm(name, farm.listeners(), farm.globalServices());
     }
     if (name == null) {
       throw exit(USAGE, "Specify --config or --farm.");
@@ -135,10 +135,10 @@ public final class Main {
     return options;
   }
 
-  private static long longOption(Map<String, String> options, String name, long otherwise) {
+  private static long longOption(Map<String, String> options, String name, long defaultValue) {
     String text = options.get(name);
     try {
-      return text == null ? otherwise : Long.parseLong(text);
+      return text == null ? defaultValue : Long.parseLong(text);
     } catch (NumberFormatException e) {
       throw exit(USAGE, "--" + name + " must be a number.");
     }

@@ -45,16 +45,17 @@ public final class PoundCfgReader {
   }
 
   /** A directive's keyword, its unquoted value, and its file and line for error messages. */
-  private record Directive(String word, String value, String where) {
+  private record Directive(String keyword, String value, String sourceLocation) {
     boolean hasKeyword(String other) {
-      return word.equalsIgnoreCase(other);
+      return keyword.equalsIgnoreCase(other);
     }
 
     int intValue() throws PoundCfgException {
       try {
         return Integer.parseInt(value);
       } catch (NumberFormatException e) {
-        throw new PoundCfgException(where + ": " + word + " must be followed by a number", e);
+        throw new PoundCfgException(
+            sourceLocation + ": " + keyword + " must be followed by a number", e);
       }
     }
   }
@@ -98,7 +99,7 @@ public final class PoundCfgReader {
     for (Directive line = nextLineInBlock("listener");
         !line.hasKeyword("End");
         line = nextLineInBlock("listener")) {
-      switch (line.word.toLowerCase(Locale.ROOT)) {
+      switch (line.keyword.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
         case "port" -> port = line.intValue();
         case "service" -> services.add(parseService(line.value));
@@ -117,17 +118,17 @@ public final class PoundCfgReader {
     for (Directive line = nextLineInBlock("Service");
         !line.hasKeyword("End");
         line = nextLineInBlock("Service")) {
-      switch (line.word.toLowerCase(Locale.ROOT)) {
+      switch (line.keyword.toLowerCase(Locale.ROOT)) {
         case "session" -> {
-          Service session = parseSessionBlock(line.where);
+          Service session = parseSessionBlock(line.sourceLocation);
           type = session.type();
           id = session.id();
           ttl = session.ttlSeconds();
         }
-        case "backend" -> backends.add(parseBackend(line.where));
+        case "backend" -> backends.add(parseBackend(line.sourceLocation));
         case "redirect", "redirectappend", "redirectdynamic" ->
             backends.add(new Backend(Backend.REDIRECT, 0, 1, false));
-        case "emergency" -> emergency = parseBackend(line.where);
+        case "emergency" -> emergency = parseBackend(line.sourceLocation);
         case "orurls" -> skipBlock();
         default -> {}
       }
@@ -135,23 +136,25 @@ public final class PoundCfgReader {
     return new Service(serviceName, type, id, ttl, backends, emergency);
   }
 
-  private Service parseSessionBlock(String where) throws PoundCfgException {
+  private Service parseSessionBlock(String sourceLocation) throws PoundCfgException {
     SimulatorSessionType type = SimulatorSessionType.NONE;
     String id = "";
     int ttl = 0;
     for (Directive line = nextLineInBlock("Session");
         !line.hasKeyword("End");
         line = nextLineInBlock("Session")) {
-      switch (line.word.toLowerCase(Locale.ROOT)) {
+      switch (line.keyword.toLowerCase(Locale.ROOT)) {
         case "type" -> type = parseSessionType(line);
         case "ttl" -> ttl = line.intValue();
         case "id" -> id = line.value;
-        default -> throw new PoundCfgException(line.where + ": unknown directive " + line.word);
+        default ->
+            throw new PoundCfgException(
+                line.sourceLocation + ": unknown directive " + line.keyword);
       }
     }
     if (type == SimulatorSessionType.NONE || ttl == 0 || type.needsId() == id.isEmpty()) {
       throw new PoundCfgException(
-          where
+          sourceLocation
               + ": a Session block needs Type and TTL, and an ID only for the types COOKIE, URL and"
               + " HEADER");
     }
@@ -164,10 +167,10 @@ public final class PoundCfgReader {
         return type;
       }
     }
-    throw new PoundCfgException(line.where + ": unknown session type " + line.value);
+    throw new PoundCfgException(line.sourceLocation + ": unknown session type " + line.value);
   }
 
-  private Backend parseBackend(String where) throws PoundCfgException {
+  private Backend parseBackend(String sourceLocation) throws PoundCfgException {
     String address = null;
     int port = 0;
     int priority = Backend.DEFAULT_PRIORITY;
@@ -175,7 +178,7 @@ public final class PoundCfgReader {
     for (Directive line = nextLineInBlock("BackEnd");
         !line.hasKeyword("End");
         line = nextLineInBlock("BackEnd")) {
-      switch (line.word.toLowerCase(Locale.ROOT)) {
+      switch (line.keyword.toLowerCase(Locale.ROOT)) {
         case "address" -> address = line.value;
         case "port" -> port = line.intValue();
         case "priority" -> priority = line.intValue();
@@ -184,7 +187,7 @@ public final class PoundCfgReader {
       }
     }
     if (address == null) {
-      throw new PoundCfgException(where + ": the BackEnd block has no Address");
+      throw new PoundCfgException(sourceLocation + ": the BackEnd block has no Address");
     }
     return new Backend(PoundAddressFormat.formatBackendAddress(address), port, priority, disabled);
   }
@@ -222,7 +225,7 @@ public final class PoundCfgReader {
       }
       Directive line = parseDirective(text, where);
       if (line.hasKeyword("Name")) {
-        return new Directive(line.word, parseFarmName(rawLine), where);
+        return new Directive(line.keyword, parseFarmName(rawLine), where);
       }
       if (!line.hasKeyword("Include")) {
         return line;
@@ -242,7 +245,7 @@ public final class PoundCfgReader {
     return line.stripLeading().substring("Name".length()).stripLeading();
   }
 
-  private static Directive parseDirective(String text, String where) {
+  private static Directive parseDirective(String text, String sourceLocation) {
     int blank = 0;
     while (blank < text.length() && text.charAt(blank) != ' ' && text.charAt(blank) != '\t') {
       blank++;
@@ -251,6 +254,6 @@ public final class PoundCfgReader {
     if (value.length() > 1 && value.startsWith("\"") && value.endsWith("\"")) {
       value = value.substring(1, value.length() - 1);
     }
-    return new Directive(text.substring(0, blank), value, where);
+    return new Directive(text.substring(0, blank), value, sourceLocation);
   }
 }

@@ -17,18 +17,18 @@ public final class PoundCfgWriter {
   /**
    * Returns the text of the farm's pound.cfg.
    *
-   * @param head global directives to put before the listeners, such as {@code Daemon 0}
+   * @param globalDirectives global directives to put before the listeners, such as {@code Daemon 0}
    */
-  public static String write(Farm farm, String... head) {
+  public static String write(Farm farm, String... globalDirectives) {
     PoundCfgWriter writer = new PoundCfgWriter();
     writer.appendLine(0, "Name " + farm.name());
-    for (String line : head) {
+    for (String line : globalDirectives) {
       writer.appendLine(0, line);
     }
     farm.listeners().forEach(writer::appendListener);
-    for (int s = 0; s < farm.globals().size(); s++) {
-      Service global = farm.globals().get(s);
-      writer.appendService(0, global, global.urlPrefixAsGlobalService(s));
+    for (int s = 0; s < farm.globalServices().size(); s++) {
+      Service global = farm.globalServices().get(s);
+      writer.appendService(0, global, global.urlPrefixForGlobalServicePosition(s));
     }
     return writer.out.toString();
   }
@@ -39,7 +39,7 @@ public final class PoundCfgWriter {
     appendLine(1, "Port " + Math.max(1, listener.port()));
     for (int s = 0; s < listener.services().size(); s++) {
       Service service = listener.services().get(s);
-      appendService(1, service, service.urlPrefixInListener(s));
+      appendService(1, service, service.urlPrefixForPositionInListener(s));
     }
     appendLine(0, "End");
   }
@@ -66,15 +66,15 @@ public final class PoundCfgWriter {
     appendLine(depth, "End");
   }
 
-  private void appendBackend(int depth, String block, Backend backend) {
+  private void appendBackend(int depth, String blockKeyword, Backend backend) {
     if (backend.isRedirect()) {
       appendLine(depth, "Redirect \"http://127.0.0.1/\"");
       return;
     }
-    appendLine(depth, block);
-    appendLine(depth + 1, "Address " + backend.content());
+    appendLine(depth, blockKeyword);
+    appendLine(depth + 1, "Address " + backend.address());
     appendLine(depth + 1, "Port " + Math.max(1, backend.port()));
-    if (backend.priority() != Backend.DEFAULT_PRIORITY && block.equals("BackEnd")) {
+    if (backend.priority() != Backend.DEFAULT_PRIORITY && blockKeyword.equals("BackEnd")) {
       appendLine(depth + 1, "Priority " + backend.priority());
     }
     if (backend.disabled()) {

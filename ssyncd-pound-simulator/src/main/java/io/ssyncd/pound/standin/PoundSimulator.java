@@ -12,10 +12,10 @@ import java.util.function.LongSupplier;
 
 /**
  * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
- * is no HTTP; call {@link #request} to simulate a client. The simulator sends the same bytes as
- * Pound and crashes on the same inputs. After a crash all connections are closed, {@link
- * #crashFuture} completes with the reason, and calls that use the session tables throw {@link
- * IllegalStateException}.
+ * is no HTTP; call {@link #simulateClientRequest} to simulate a client. The simulator sends the
+ * same bytes as Pound and crashes on the same inputs. After a crash all connections are closed,
+ * {@link #crashFuture} completes with the reason, and calls that use the session tables throw
+ * {@link IllegalStateException}.
  *
  * <p>Thread-safe. As in Pound, calls that send a session event block while the connected client is
  * not reading; {@link #sessionCount} and {@link #stats} never block. Instances in one JVM share its
@@ -73,22 +73,23 @@ public final class PoundSimulator implements Closeable {
    * @param listening whether a SYNC_REQUEST has enabled session events
    * @param eventsDisabled whether a failed send has disabled session events permanently
    * @param blocked whether a send is currently waiting for the client
-   * @param sent frames sent
+   * @param framesSent frames sent
    * @param dumps SYNC_REQUEST frames handled
    * @param writes sessions written
-   * @param dropped WRITE frames that Pound only logs, such as for an unknown listener or backend
-   * @param ignored frames with any other action
+   * @param droppedWriteFrames WRITE frames that Pound only logs, such as for an unknown listener or
+   *     backend
+   * @param ignoredFrames frames with any other action
    */
   public record Stats(
       int connections,
       boolean listening,
       boolean eventsDisabled,
       boolean blocked,
-      long sent,
+      long framesSent,
       long dumps,
       long writes,
-      long dropped,
-      long ignored) {}
+      long droppedWriteFrames,
+      long ignoredFrames) {}
 
   private PoundSimulator(Farm farm, Path directory, SimulatorOptions options) throws IOException {
     this.farm = farm;
@@ -149,33 +150,33 @@ public final class PoundSimulator implements Closeable {
    *
    * @return the index of the chosen backend, or -1 if none is available
    */
-  public int request(int listener, int service, byte[] key) {
+  public int simulateClientRequest(int listener, int service, byte[] key) {
     return requireService(listener, service).simulateClientRequest(key);
   }
 
   /** Refreshes an existing session. Returns false if the key has no session. */
-  public boolean touch(int listener, int service, byte[] key) {
+  public boolean refreshSession(int listener, int service, byte[] key) {
     return requireService(listener, service).refreshSession(key);
   }
 
   /** Simulates a response from the service's Emergency backend that carries a session key. */
-  public void simulateEmergencyResponse(int listener, int service, byte[] key) {
-    requireService(listener, service).simulateEmergencyResponse(key);
+  public void simulateEmergencyBackendResponse(int listener, int service, byte[] key) {
+    requireService(listener, service).simulateEmergencyBackendResponse(key);
   }
 
   /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
-  public void add(int listener, int service, byte[] key, int backend) {
+  public void addSession(int listener, int service, byte[] key, int backend) {
     byte[] cut = ServiceTable.truncateKey(key);
     requireServiceWithBackend(listener, service, backend).add(cut, backend, 0);
   }
 
   /** Deletes a session, like {@code poundctl -n}. Returns false if the key has no session. */
-  public boolean delete(int listener, int service, byte[] key) {
+  public boolean deleteSession(int listener, int service, byte[] key) {
     return requireService(listener, service).delete(key);
   }
 
   /** Deletes a backend's sessions, like {@code poundctl -f}, and returns their number. */
-  public int flush(int listener, int service, int backend) {
+  public int deleteSessionsOfBackend(int listener, int service, int backend) {
     return requireServiceWithBackend(listener, service, backend).deleteSessionsOfBackend(backend);
   }
 
@@ -183,8 +184,9 @@ public final class PoundSimulator implements Closeable {
    * Simulates a failed connect or health check: marks the backend dead, deletes its sessions and
    * returns their number.
    */
-  public int killBackend(int listener, int service, int backend) {
-    return requireServiceWithBackend(listener, service, backend).killBackend(backend);
+  public int markBackendDeadAndDeleteSessions(int listener, int service, int backend) {
+    return requireServiceWithBackend(listener, service, backend)
+        .markBackendDeadAndDeleteSessions(backend);
   }
 
   /** Marks a dead backend as alive again. */
@@ -196,7 +198,7 @@ public final class PoundSimulator implements Closeable {
    * Disables or enables a backend for new sessions, like {@code poundctl -b} and {@code -B}.
    * Existing sessions stay and no event is sent.
    */
-  public void disable(int listener, int service, int backend, boolean disabled) {
+  public void setBackendDisabled(int listener, int service, int backend, boolean disabled) {
     requireServiceWithBackend(listener, service, backend).setBackendDisabled(backend, disabled);
   }
 
@@ -220,11 +222,11 @@ public final class PoundSimulator implements Closeable {
    *
    * @param perSecond requests per second, 1 to 1,000,000
    * @param duration how long the traffic lasts
-   * @param distinct the number of different keys; further requests reuse them
+   * @param distinctKeyCount the number of different keys; further requests reuse them
    */
   public CompletableFuture<Long> startSteadyTraffic(
-      int perSecond, Duration duration, String prefix, int distinct) {
-    return new SimulatorTrafficGenerator(requireLiveWorker().tables(), prefix, distinct)
+      int perSecond, Duration duration, String prefix, int distinctKeyCount) {
+    return new SimulatorTrafficGenerator(requireLiveWorker().tables(), prefix, distinctKeyCount)
         .start(perSecond, duration);
   }
 
@@ -235,14 +237,14 @@ public final class PoundSimulator implements Closeable {
 
   /** Returns the number of sessions without blocking. */
   public int sessionCount() {
-    return requireLiveWorker().tables().count();
+    return requireLiveWorker().tables().sessionCount();
   }
 
   /**
    * Returns an order-independent digest of the ids, keys, addresses and last access times of all
    * sessions.
    */
-  public String digest() {
+  public String digestOfSessions() {
     return SimulatorSessionTables.digest(sessions());
   }
 
@@ -260,8 +262,8 @@ public final class PoundSimulator implements Closeable {
    * Stops reading from the socket after the given number of further session writes, to interrupt a
    * bulk write.
    */
-  public void stallAfterWrites(long more) {
-    requireLiveWorker().stallAfterWrites(more);
+  public void stallAfterWrites(long additionalWrites) {
+    requireLiveWorker().stallAfterWrites(additionalWrites);
   }
 
   /**

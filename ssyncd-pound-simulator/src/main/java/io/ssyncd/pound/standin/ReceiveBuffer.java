@@ -122,8 +122,8 @@ final class ReceiveBuffer {
     return signedByteAt(start + LENGTH_OFFSET) | (signedByteAt(start + LENGTH_OFFSET + 1) << 8);
   }
 
-  private int signedByteAt(int at) {
-    return at < end ? bytes[at] : 0;
+  private int signedByteAt(int offset) {
+    return offset < end ? bytes[offset] : 0;
   }
 
   /** Reads the fields of a frame. Bytes that have not arrived read as zeros. */
@@ -162,9 +162,9 @@ final class ReceiveBuffer {
           lastAccess);
     }
 
-    private long readLittleEndian(int count) {
+    private long readLittleEndian(int byteCount) {
       long value = 0;
-      for (int i = 0; i < count; i++) {
+      for (int i = 0; i < byteCount; i++) {
         value |= (long) readUnsignedByte() << (8 * i);
       }
       return value;
@@ -179,17 +179,19 @@ final class ReceiveBuffer {
     }
   }
 
-  private static byte[] readAsCString(byte[] field, int contentSize) {
+  private static byte[] readAsCString(byte[] field, int backendAddressLength) {
     byte[] text = ServiceTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
-    return ended || !fillsMallocBlock(field.length) ? text : appendHeapGarbage(text, contentSize);
+    return ended || !exactlyFillsMallocBlock(field.length)
+        ? text
+        : appendHeapGarbage(text, backendAddressLength);
   }
 
   /**
    * Returns whether a string of this size fills its heap block exactly, leaving no zero byte after
    * it. glibc's malloc allocates blocks of 24 + 16n usable bytes.
    */
-  private static boolean fillsMallocBlock(int size) {
+  private static boolean exactlyFillsMallocBlock(int size) {
     return size >= 24 && size % 16 == 8;
   }
 
@@ -199,8 +201,8 @@ final class ReceiveBuffer {
    * flag bits) of the block that holds the backend address. Pound reads that header up to its first
    * zero byte.
    */
-  private static byte[] appendHeapGarbage(byte[] key, int contentSize) {
-    int block = Math.max(32, (contentSize + 8 + 15) & ~15) | 5;
+  private static byte[] appendHeapGarbage(byte[] key, int backendAddressLength) {
+    int block = Math.max(32, (backendAddressLength + 8 + 15) & ~15) | 5;
     byte[] garbled = Arrays.copyOf(key, key.length + (block > 0xff ? 2 : 1));
     garbled[key.length] = (byte) block;
     if (block > 0xff) {

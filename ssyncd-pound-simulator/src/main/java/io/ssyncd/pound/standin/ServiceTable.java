@@ -1,6 +1,6 @@
 package io.ssyncd.pound.standin;
 
-import io.ssyncd.pound.standin.SessionHash.SessionEntry;
+import io.ssyncd.pound.standin.PoundSessionHashTable.SessionEntry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -26,7 +26,7 @@ final class ServiceTable {
   private final SimulatorEventSender eventSender;
   private final LongSupplier clock;
   private final SplittableRandom random;
-  private final SessionHash sessions = new SessionHash();
+  private final PoundSessionHashTable sessions = new PoundSessionHashTable();
   private final boolean[] disabled;
   private final boolean[] dead;
   private volatile int size;
@@ -108,7 +108,7 @@ final class ServiceTable {
    * Refreshes or creates a session for a key in a response from the Emergency backend. Responses of
    * COOKIE and HEADER services can carry such a key.
    */
-  synchronized void simulateEmergencyResponse(byte[] responseKey) {
+  synchronized void simulateEmergencyBackendResponse(byte[] responseKey) {
     if (config.emergency() == null) {
       throw new IllegalArgumentException("the service has no Emergency");
     }
@@ -171,7 +171,7 @@ final class ServiceTable {
   }
 
   /** Marks a backend dead, deletes its sessions and returns their number. */
-  synchronized int killBackend(int backend) {
+  synchronized int markBackendDeadAndDeleteSessions(int backend) {
     dead[backend] = true;
     return deleteSessionsOfBackend(backend);
   }
@@ -196,11 +196,11 @@ final class ServiceTable {
     return deleteMatchingSessions(entry -> entry.lastAccess < limit);
   }
 
-  private int deleteMatchingSessions(Predicate<SessionEntry> which) {
+  private int deleteMatchingSessions(Predicate<SessionEntry> filter) {
     int before = sessions.size();
     sessions.forEachWithoutShrinking(
         entry -> {
-          if (which.test(entry) && sessions.remove(entry.key) != null) {
+          if (filter.test(entry) && sessions.remove(entry.key) != null) {
             onSessionDeleted(entry);
           }
         });
@@ -235,8 +235,8 @@ final class ServiceTable {
   private String backendAddress(SessionEntry entry) {
     Farm.Backend emergency = config.emergency();
     return entry.backend == EMERGENCY && emergency != null
-        ? emergency.content()
-        : config.backends().get(entry.backend).content();
+        ? emergency.address()
+        : config.backends().get(entry.backend).address();
   }
 
   /** Truncates a key at the first NUL and to 127 bytes, as Pound does for HTTP requests. */

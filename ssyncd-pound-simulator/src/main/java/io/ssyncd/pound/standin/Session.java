@@ -11,12 +11,12 @@ import java.util.HexFormat;
  * @param service the service's index
  * @param backend the backend's index
  * @param key 1 to 256 bytes without NUL; not copied, so callers must not modify it
- * @param content the backend's address without the port
+ * @param backendAddress the backend's address without the port
  * @param lastAccess Unix seconds; stored as 64 bits, but events carry only the low 32
  */
 @SuppressWarnings("ArrayRecordComponent")
 public record Session(
-    int listener, int service, int backend, byte[] key, String content, long lastAccess) {
+    int listener, int service, int backend, byte[] key, String backendAddress, long lastAccess) {
 
   /**
    * Formats the session as a line of the {@code dump} command: {@code L S B KEYHEX CONTENT
@@ -31,7 +31,7 @@ public record Session(
         + " "
         + HexFormat.of().formatHex(key)
         + " "
-        + content
+        + backendAddress
         + " "
         + lastAccess;
   }
@@ -63,7 +63,7 @@ public record Session(
         && service == o.service
         && backend == o.backend
         && lastAccess == o.lastAccess
-        && content.equals(o.content)
+        && backendAddress.equals(o.backendAddress)
         && Arrays.equals(key, o.key);
   }
 

@@ -99,21 +99,21 @@ final class SimulatedPoundWorker implements Closeable {
     server.setStalled(stalled);
   }
 
-  void stallAfterWrites(long more) {
-    server.stallAfterWrites(more);
+  void stallAfterWrites(long additionalWrites) {
+    server.stallAfterWrites(additionalWrites);
   }
 
   PoundSimulator.Stats stats() {
     return new PoundSimulator.Stats(
         stream.connectionCount(),
-        stream.isSubscribed(),
+        stream.isClientSubscribedToEvents(),
         stream.isDisabledBySendFailure(),
         stream.isSendBlocked(),
         stream.sentFrameCount(),
-        handler.dumpCount(),
+        handler.dumpRequestCount(),
         handler.writeCount(),
-        handler.droppedCount(),
-        handler.ignoredCount());
+        handler.droppedWriteFrameCount(),
+        handler.ignoredFrameCount());
   }
 
   @Override

@@ -43,14 +43,14 @@ final class SimulatorRequestHandler {
             s.service(),
             s.backend(),
             s.key(),
-            s.content(),
+            s.backendAddress(),
             s.lastAccess());
       }
     }
   }
 
   private void handleWrite(Request request) throws PoundCrashException {
-    boolean before = stream.isSubscribed();
+    boolean before = stream.isClientSubscribedToEvents();
     stream.setSubscribed(false);
     byte[] key = request.key();
     if (key == null) {
@@ -96,7 +96,7 @@ final class SimulatorRequestHandler {
    * Returns the number of SYNC_REQUEST frames handled, each of which requests a dump of all
    * sessions.
    */
-  long dumpCount() {
+  long dumpRequestCount() {
     return dumps.sum();
   }
 
@@ -109,12 +109,12 @@ final class SimulatorRequestHandler {
    * Returns the number of WRITE frames dropped because the listener or backend is unknown or the
    * key starts with NUL.
    */
-  long droppedCount() {
+  long droppedWriteFrameCount() {
     return dropped.sum();
   }
 
   /** Returns the number of frames that were neither SYNC_REQUEST nor WRITE. */
-  long ignoredCount() {
+  long ignoredFrameCount() {
     return ignored.sum();
   }
 }

@@ -32,7 +32,7 @@ final class SimulatorSessionTables {
       }
       listeners.add(services);
     }
-    for (Farm.Service service : farm.globals()) {
+    for (Farm.Service service : farm.globalServices()) {
       globals.add(new ServiceTable(0, 0, service, eventSender, clock, random.split()));
     }
   }
@@ -70,7 +70,7 @@ final class SimulatorSessionTables {
     return all;
   }
 
-  int count() {
+  int sessionCount() {
     return allServices().stream().mapToInt(ServiceTable::size).sum();
   }
 
@@ -100,7 +100,7 @@ final class SimulatorSessionTables {
       throw new IllegalStateException("every JDK has SHA-256", e);
     }
     for (Session s : sorted) {
-      byte[] content = s.content().getBytes(StandardCharsets.ISO_8859_1);
+      byte[] content = s.backendAddress().getBytes(StandardCharsets.ISO_8859_1);
       ByteBuffer b = ByteBuffer.allocate(28 + s.key().length + content.length);
       b.putInt(s.listener()).putInt(s.service()).putInt(s.backend());
       b.putInt(s.key().length).put(s.key()).putInt(content.length).put(content);

@@ -57,11 +57,12 @@ final class SimulatorTrafficGenerator {
     return done;
   }
 
-  private void runAtSteadyRate(int perSecond, long nanos, CompletableFuture<Long> done) {
+  private void runAtSteadyRate(int perSecond, long durationNanos, CompletableFuture<Long> done) {
     long made = 0;
     try {
       long start = System.nanoTime();
-      long total = Math.max(1, Math.multiplyExact(nanos / 1_000, (long) perSecond) / 1_000_000);
+      long total =
+          Math.max(1, Math.multiplyExact(durationNanos / 1_000, (long) perSecond) / 1_000_000);
       while (made < total && !done.isDone()) {
         long due =
             Math.min(total, (long) ((System.nanoTime() - start) / (double) SECOND * perSecond));

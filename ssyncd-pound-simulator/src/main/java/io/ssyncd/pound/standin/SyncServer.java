@@ -105,8 +105,8 @@ final class SyncServer implements Closeable {
   }
 
   /** Stops reading from the socket after the given number of further session writes. */
-  void stallAfterWrites(long more) {
-    stallAt = handler.writeCount() + more;
+  void stallAfterWrites(long additionalWrites) {
+    stallAt = handler.writeCount() + additionalWrites;
   }
 
   private void run() {

@@ -71,7 +71,7 @@ final class SyncStream implements SimulatorEventSender {
     listening = value;
   }
 
-  boolean isSubscribed() {
+  boolean isClientSubscribedToEvents() {
     return listening;
   }
 
@@ -115,7 +115,7 @@ final class SyncStream implements SimulatorEventSender {
         return;
       }
       encode(action, listener, service, backend, key, content, access);
-      send(to);
+      sendEncodedFrame(to);
     }
   }
 
@@ -146,7 +146,7 @@ final class SyncStream implements SimulatorEventSender {
     }
   }
 
-  private void send(SocketChannel to) {
+  private void sendEncodedFrame(SocketChannel to) {
     try {
       int pause = 20_000;
       while (frame.hasRemaining() && !stopped) {

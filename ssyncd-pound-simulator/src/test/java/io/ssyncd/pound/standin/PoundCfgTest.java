@@ -87,8 +87,8 @@ class PoundCfgTest {
             new Farm.Backend("(UNKNOWN)", 0, 1, false),
             Farm.Backend.of("2001:db8::1:0:0:1", 8080));
     assertThat(service.emergency()).isEqualTo(Farm.Backend.of("10.0.0.9", 1));
-    assertThat(farm.globals()).hasSize(1);
-    assertThat(farm.globals().get(0).ttlSeconds()).isEqualTo(-1);
+    assertThat(farm.globalServices()).hasSize(1);
+    assertThat(farm.globalServices().get(0).ttlSeconds()).isEqualTo(-1);
   }
 
   @Test
@@ -138,7 +138,7 @@ class PoundCfgTest {
 
     assertThat(farm.listeners()).hasSize(2);
     assertThat(farm.listeners().get(0).services().get(1).ttlSeconds()).isEqualTo(60);
-    assertThat(farm.listeners().get(0).services().get(1).backends().get(2).content())
+    assertThat(farm.listeners().get(0).services().get(1).backends().get(2).address())
         .isEqualTo("10.1.2.3");
     assertThatThrownBy(() -> Farm.ofSpec("f1", "2x300,")).hasMessageContaining("''");
   }

@@ -109,14 +109,14 @@ class PoundSimulatorTest {
     try (PoundSimulator pound = start(farm("f1", service(60, 1)));
         SocketChannel client = connect(pound)) {
       Awaitility.await().until(() -> pound.stats().connections() == 1);
-      pound.disable(0, 0, 0, true);
-      pound.request(0, 0, key("nobody serves this"));
+      pound.setBackendDisabled(0, 0, 0, true);
+      pound.simulateClientRequest(0, 0, key("nobody serves this"));
       assertThat(pound.sessionCount()).isZero();
 
       pound.restartWorker();
 
       assertThat(client.read(ByteBuffer.allocate(1))).isNegative();
-      pound.request(0, 0, key("a"));
+      pound.simulateClientRequest(0, 0, key("a"));
       assertThat(pound.sessionCount()).isEqualTo(1);
     }
   }
@@ -124,10 +124,10 @@ class PoundSimulatorTest {
   @Test
   void aRequestGoesToTheBackendOfItsSession() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 3)))) {
-      pound.add(0, 0, key("a"), 2);
-      pound.add(0, 0, key("b"), 1);
-      assertThat(pound.request(0, 0, key("a"))).isEqualTo(2);
-      assertThat(pound.request(0, 0, key("b"))).isEqualTo(1);
+      pound.addSession(0, 0, key("a"), 2);
+      pound.addSession(0, 0, key("b"), 1);
+      assertThat(pound.simulateClientRequest(0, 0, key("a"))).isEqualTo(2);
+      assertThat(pound.simulateClientRequest(0, 0, key("b"))).isEqualTo(1);
     }
   }
 
@@ -142,9 +142,9 @@ class PoundSimulatorTest {
   void idleSessionsAreDeletedByFirstExpiryRunAfterTtl() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 1)))) {
       clock.set(1_000);
-      pound.request(0, 0, key("old"));
+      pound.simulateClientRequest(0, 0, key("old"));
       clock.set(1_060);
-      pound.request(0, 0, key("young"));
+      pound.simulateClientRequest(0, 0, key("young"));
       assertThat(pound.expireSessions()).isZero();
       clock.set(1_061);
       assertThat(pound.expireSessions()).isEqualTo(1);
@@ -160,7 +160,7 @@ class PoundSimulatorTest {
             .withSweepInterval(Duration.ofMillis(20));
     try (PoundSimulator pound =
         PoundSimulator.start(farm("f1", service(60, 1)), directory, often)) {
-      pound.request(0, 0, key("a"));
+      pound.simulateClientRequest(0, 0, key("a"));
       clock.advance(62);
 
       Awaitility.await().until(() -> pound.sessionCount() == 0);
@@ -171,8 +171,8 @@ class PoundSimulatorTest {
   void serviceCreatesNoSessionsWhenStickinessIsOffOrTtlIsNegative() throws IOException {
     Farm.Service none = new Farm.Service("n", SimulatorSessionType.NONE, "", 0, List.of(BACKEND));
     try (PoundSimulator pound = start(farm("f1", none, service(-1, 1)))) {
-      pound.request(0, 0, key("a"));
-      pound.request(0, 1, key("a"));
+      pound.simulateClientRequest(0, 0, key("a"));
+      pound.simulateClientRequest(0, 1, key("a"));
 
       assertThat(pound.sessionCount()).isZero();
       assertThatThrownBy(() -> pound.generateTraffic(1, "t")).hasMessageContaining("no service");
@@ -182,16 +182,16 @@ class PoundSimulatorTest {
   @Test
   void newSessionsAvoidDisabledAndDeadBackendsButExistingOnesRemain() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 3)))) {
-      pound.add(0, 0, key("stays"), 1);
-      pound.disable(0, 0, 1, true);
-      pound.killBackend(0, 0, 2);
+      pound.addSession(0, 0, key("stays"), 1);
+      pound.setBackendDisabled(0, 0, 1, true);
+      pound.markBackendDeadAndDeleteSessions(0, 0, 2);
       pound.generateTraffic(200, "t");
 
       assertThat(pound.sessions())
           .filteredOn(s -> s.keyText().startsWith("t"))
           .hasSize(200)
           .allMatch(s -> s.backend() == 0);
-      assertThat(pound.touch(0, 0, key("stays"))).isTrue();
+      assertThat(pound.refreshSession(0, 0, key("stays"))).isTrue();
       pound.reviveBackend(0, 0, 2);
       pound.generateTraffic(400, "u");
       assertThat(pound.sessions()).anyMatch(s -> s.backend() == 2);
@@ -217,7 +217,7 @@ class PoundSimulatorTest {
       client.write(ByteBuffer.wrap(SYNC));
       Awaitility.await().until(() -> pound.stats().listening());
 
-      pound.request(-1, 0, key("a"));
+      pound.simulateClientRequest(-1, 0, key("a"));
 
       assertThat(read(client, 40))
           .isEqualTo(
@@ -243,10 +243,10 @@ class PoundSimulatorTest {
             Farm.Backend.of("10.0.0.7", 80));
     try (PoundSimulator pound = start(farm("f1", service))) {
       clock.set(9);
-      pound.simulateEmergencyResponse(0, 0, key("a"));
+      pound.simulateEmergencyBackendResponse(0, 0, key("a"));
 
       assertThat(pound.sessions()).containsExactly(new Session(0, 0, 0, key("a"), "10.0.0.7", 9));
-      assertThat(pound.flush(0, 0, 0)).isZero();
+      assertThat(pound.deleteSessionsOfBackend(0, 0, 0)).isZero();
     }
   }
 
@@ -271,13 +271,13 @@ class PoundSimulatorTest {
         PoundSimulator two = start(farm("two", service(60, 2)))) {
       clock.set(5);
       for (int i = 0; i < 100; i++) {
-        one.add(0, 0, key("k" + i), 1);
-        two.add(0, 0, key("k" + (99 - i)), 1);
+        one.addSession(0, 0, key("k" + i), 1);
+        two.addSession(0, 0, key("k" + (99 - i)), 1);
       }
-      assertThat(one.digest()).isEqualTo(two.digest()).hasSize(32);
+      assertThat(one.digestOfSessions()).isEqualTo(two.digestOfSessions()).hasSize(32);
       clock.set(6);
-      two.touch(0, 0, key("k7"));
-      assertThat(one.digest()).isNotEqualTo(two.digest());
+      two.refreshSession(0, 0, key("k7"));
+      assertThat(one.digestOfSessions()).isNotEqualTo(two.digestOfSessions());
     }
   }
 }

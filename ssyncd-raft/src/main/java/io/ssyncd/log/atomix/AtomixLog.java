@@ -285,7 +285,7 @@ public final class AtomixLog implements ReplicatedLog {
     LocalRaftMember member = localMember;
     return member == null || member.isStopped()
         ? Duration.ZERO
-        : member.raftServer.timeSinceLastProgress();
+        : member.raftServer.timeSinceRaftThreadWasActive();
   }
 
   @Override

@@ -63,10 +63,10 @@ final class AtomixLogCursor implements LogCursor {
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private LogSlice readSlice(RaftLog from, long commitIndex) {
+  private LogSlice readSlice(RaftLog raftLog, long commitIndex) {
     RaftLogReader currentReader = reader;
     if (currentReader == null) {
-      currentReader = from.openReader(1, JournalReader.Mode.ALL);
+      currentReader = raftLog.openReader(1, JournalReader.Mode.ALL);
       reader = currentReader;
     }
     List<LoggedEntry> entries = new ArrayList<>();

@@ -71,8 +71,8 @@ final class ClusterBootstrap {
   void start() {
     transport.registerHandler(
         SUBJECT,
-        (from, bytes) -> raftServer.joinState().clusterInfo().thenApply(ClusterInfo::encode));
-    if (raftServer.joinState().hasJoined()) {
+        (from, bytes) -> raftServer.clusterJoiner().clusterInfo().thenApply(ClusterInfo::encode));
+    if (raftServer.clusterJoiner().hasJoined()) {
       joined = true;
     } else if (config.members().size() == 1) {
       completeJoin(null, LastEntry.EMPTY, 0);
@@ -125,19 +125,19 @@ final class ClusterBootstrap {
     return others;
   }
 
-  private void onClusterInfoResponse(String other, byte @Nullable [] bytes) {
+  private void onClusterInfoResponse(String respondingMember, byte @Nullable [] bytes) {
     if (joined) {
       return;
     }
     try {
       if (bytes == null) {
-        responses.remove(other);
+        responses.remove(respondingMember);
       } else {
-        responses.put(other, ClusterInfo.decode(bytes));
+        responses.put(respondingMember, ClusterInfo.decode(bytes));
         formOrJoinCluster();
       }
     } catch (IllegalArgumentException e) {
-      log.warn("Ignoring an invalid response from {}: {}.", other, e.getMessage());
+      log.warn("Ignoring an invalid response from {}: {}.", respondingMember, e.getMessage());
     } catch (RuntimeException e) {
       log.error("This member failed to join its cluster.", e);
     }
@@ -160,7 +160,7 @@ final class ClusterBootstrap {
   private void joinExistingCluster(ClusterInfo newestInfo) {
     membership.replaceIfNewer(newestInfo.memberList());
     String self = config.member();
-    if (!newestInfo.configuration().types().containsKey(self)) {
+    if (!newestInfo.configuration().memberTypes().containsKey(self)) {
       waitReason = self + " is not a member of this cluster yet";
     } else if (!newestInfo.configuration().isVoter(self)) {
       log.info("{} was added to the cluster and is copying the Raft log from the leader.", self);
@@ -201,7 +201,7 @@ final class ClusterBootstrap {
     joined = true;
     waitReason = null;
     raftServer
-        .joinState()
+        .clusterJoiner()
         .join(clusterInfo == null ? null : clusterInfo.configuration(), catchUpTarget, term);
   }
 }

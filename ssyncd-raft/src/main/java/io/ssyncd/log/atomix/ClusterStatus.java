@@ -7,7 +7,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.base.AppliedIndex;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -61,7 +61,7 @@ final class ClusterStatus {
    * quorum.
    */
   LogStatus status() {
-    RaftView view = raftServer.view();
+    RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
     long appliedIndex = raftServer.appliedIndex(applied.get());
     return new LogStatus(
         view.role(),
@@ -72,7 +72,7 @@ final class ClusterStatus {
         hasQuorum(view));
   }
 
-  private boolean hasQuorum(RaftView view) {
+  private boolean hasQuorum(RaftRoleLeaderAndTerm view) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = view.leader();
     if (leader == null || !lastContact.hasCommittedWithin(view.term(), maxCommitAge)) {
@@ -88,7 +88,7 @@ final class ClusterStatus {
    * Returns all known cluster members, including the local one, with their roles and reachability.
    */
   List<LogMember> members() {
-    RaftView view = raftServer.view();
+    RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
     List<String> voters = raftServer.voters();
     Map<String, LogConfig.MemberAddress> known =
         membership.includesLocalMember() ? membership.memberList().members() : config.members();
@@ -103,7 +103,7 @@ final class ClusterStatus {
   }
 
   private LogMember toLogMember(
-      String name, LogConfig.MemberAddress address, boolean voter, RaftView view) {
+      String name, LogConfig.MemberAddress address, boolean voter, RaftRoleLeaderAndTerm view) {
     boolean self = name.equals(config.member());
     RaftPeer peer = peers.peer(name);
     Role remoteRole = name.equals(view.leader()) ? Role.LEADER : Role.FOLLOWER;

@@ -14,7 +14,7 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.ProposalResponse;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.RequestTimeout;
 import io.ssyncd.log.atomix.base.ServerThread;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
@@ -63,8 +63,8 @@ import org.slf4j.LoggerFactory;
  * unsuitable, because its server waits for other members at startup and cannot be stopped until it
  * has found them.
  *
- * <p>All server state is confined to the Raft thread. {@link #view()} returns an immutable copy for
- * other threads.
+ * <p>All server state is confined to the Raft thread. {@link #roleLeaderAndTerm()} returns an
+ * immutable copy for other threads.
  */
 final class EmbeddedRaftServer {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedRaftServer.class);
@@ -75,18 +75,18 @@ final class EmbeddedRaftServer {
 
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
-  private final GuardedLogWriter.Dependencies guards;
+  private final GuardedLogWriter.LogWriteComponents guards;
   private final ServerThread thread;
   private final SnapshotTaker snapshots;
   private final ClusterJoiner joinState;
   private final ElectionEligibility eligibility;
   private final RaftConfigurationReconciler reconfiguration;
   private final MemberChangeValidator changeValidator;
-  private final Consumer<RaftView> onViewChanged;
+  private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
   private final String name;
   private final RaftStateReader stateReader;
   private final PeriodicRaftTasks periodicTasks;
-  private volatile RaftView view = RaftView.NONE;
+  private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
   private volatile boolean started;
   private volatile long lastProgressNanos;
   private volatile long takeoverRequestedNanos =
@@ -112,10 +112,10 @@ final class EmbeddedRaftServer {
       Membership membership,
       LastContactTracker lastContact,
       VoteAndAckFiles ledgers,
-      GuardedLogWriter.Dependencies guards,
+      GuardedLogWriter.LogWriteComponents guards,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
-      Consumer<RaftView> onViewChanged) {}
+      Consumer<RaftRoleLeaderAndTerm> onViewChanged) {}
 
   /**
    * Opens the log files without contacting any other member.
@@ -175,7 +175,13 @@ final class EmbeddedRaftServer {
     context.setCommitListener(commitNotifier::onCommit);
     joinState =
         new ClusterJoiner(
-            context, thread, configurations, lostLog, eligibility, membership, this::refreshView);
+            context,
+            thread,
+            configurations,
+            lostLog,
+            eligibility,
+            membership,
+            this::refreshRoleLeaderAndTerm);
     reconfiguration =
         new RaftConfigurationReconciler(
             config,
@@ -192,10 +198,12 @@ final class EmbeddedRaftServer {
             dependencies.type().stateMachineAdapter(),
             files,
             tuning.compactBytes(),
-            guards.halt());
+            guards.fatalErrorHandler());
     stateReader =
         new RaftStateReader(
-            context, () -> started && !joinState.hasJoined(), snapshots::lastOwnSnapshotIndex);
+            context,
+            () -> started && !joinState.hasJoined(),
+            snapshots::lastLocallyTakenSnapshotIndex);
     LeakedReaderCloser readers = new LeakedReaderCloser(context);
     LivenessWatchdog liveness =
         new LivenessWatchdog(
@@ -219,7 +227,7 @@ final class EmbeddedRaftServer {
     periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
             .add("check the commit index", commits::advanceCommitIndex)
-            .add("update the cluster view", this::refreshView)
+            .add("update the cluster view", this::refreshRoleLeaderAndTerm)
             .add("check that a leader exists", liveness::recoverFromStalls)
             .add("check the leader's quorum", () -> quorum.stepDownIfQuorumLost(System.nanoTime()))
             .add("update the log readers", readers::closeReplacedReaders)
@@ -236,8 +244,8 @@ final class EmbeddedRaftServer {
    * part in Raft.
    */
   void start(Duration timeout) throws TimeoutException {
-    context.addRoleChangeListener(role -> refreshView());
-    context.getCluster().addLeaderElectionListener(member -> refreshView());
+    context.addRoleChangeListener(role -> refreshRoleLeaderAndTerm());
+    context.getCluster().addLeaderElectionListener(member -> refreshRoleLeaderAndTerm());
     thread.runAndWait(
         () -> {
           // Restore the latest term in which this member voted or acknowledged entries, even if
@@ -250,12 +258,12 @@ final class EmbeddedRaftServer {
           }
           tickSchedule =
               context.getThreadContext().schedule(TICK_INTERVAL, TICK_INTERVAL, periodicTasks::run);
-          refreshView();
+          refreshRoleLeaderAndTerm();
         },
         timeout);
   }
 
-  ClusterJoiner joinState() {
+  ClusterJoiner clusterJoiner() {
     return joinState;
   }
 
@@ -298,22 +306,24 @@ final class EmbeddedRaftServer {
 
   private void storeAcknowledgedIndexIfFsyncDisabled() {
     try {
-      guards.ledger().recordAcknowledgedIndexIfFsyncDisabled();
+      guards.ackRecorder().recordAcknowledgedIndexIfFsyncDisabled();
     } catch (IOException e) {
-      throw guards.halt().halt("cannot record the last acknowledged log entry on disk: " + e, e);
+      throw guards
+          .fatalErrorHandler()
+          .halt("cannot record the last acknowledged log entry on disk: " + e, e);
     }
   }
 
-  private void refreshView() {
+  private void refreshRoleLeaderAndTerm() {
     lastProgressNanos = System.nanoTime();
-    RaftView now = stateReader.readView();
+    RaftRoleLeaderAndTerm now = stateReader.readView();
     if (!now.equals(view)) {
       view = now;
       onViewChanged.accept(now);
     }
   }
 
-  RaftView view() {
+  RaftRoleLeaderAndTerm roleLeaderAndTerm() {
     return view;
   }
 
@@ -321,7 +331,7 @@ final class EmbeddedRaftServer {
    * Returns the time since the Raft thread last refreshed the server's state, or zero if the server
    * is not running.
    */
-  Duration timeSinceLastProgress() {
+  Duration timeSinceRaftThreadWasActive() {
     return started ? Duration.ofNanos(System.nanoTime() - lastProgressNanos) : Duration.ZERO;
   }
 
@@ -406,7 +416,7 @@ final class EmbeddedRaftServer {
           }
         });
     snapshots.stop();
-    view = RaftView.NONE;
+    view = RaftRoleLeaderAndTerm.NONE;
   }
 
   private void stopPeriodicTasks() {

@@ -44,7 +44,7 @@ final class LeadershipTransfer {
    * with {@link LogUnavailableException} after the timeout.
    */
   CompletableFuture<Void> transferTo(String successor, Duration timeout) {
-    if (successor.equals(member.raftServer.view().leader())) {
+    if (successor.equals(member.raftServer.roleLeaderAndTerm().leader())) {
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> takeover =
@@ -82,7 +82,7 @@ final class LeadershipTransfer {
   }
 
   private void awaitLeader(String successor, CompletableFuture<Void> elected) {
-    if (successor.equals(member.raftServer.view().leader())) {
+    if (successor.equals(member.raftServer.roleLeaderAndTerm().leader())) {
       elected.complete(null);
     } else if (!elected.isDone() && !member.probeThread.isShutdown()) {
       var unused =
@@ -113,7 +113,7 @@ final class LeadershipTransfer {
    * or the timeout expires. Blocks meanwhile.
    */
   void transferToBestSuccessor(Duration timeout) {
-    if (member.raftServer.view().role() != Role.LEADER) {
+    if (member.raftServer.roleLeaderAndTerm().role() != Role.LEADER) {
       return;
     }
     long deadlineNanos = System.nanoTime() + timeout.toNanos();

@@ -14,7 +14,7 @@ import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.LogCounters;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.ClientSessionRequests;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
@@ -79,7 +79,7 @@ final class LocalRaftMember {
   private final AtomicBoolean stopped = new AtomicBoolean();
   private final DiskSpaceMonitor diskSpaceMonitor;
   final LogCounters counters = new LogCounters();
-  private volatile RaftView lastView = RaftView.NONE;
+  private volatile RaftRoleLeaderAndTerm lastView = RaftRoleLeaderAndTerm.NONE;
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   final ScheduledExecutorService probeThread;
   final AppliedIndex applied;
@@ -161,11 +161,11 @@ final class LocalRaftMember {
                 membership,
                 lastContact,
                 ledgers,
-                new GuardedLogWriter.Dependencies(
+                new GuardedLogWriter.LogWriteComponents(
                     preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
-                this::onViewChanged));
+                this::onRoleLeaderOrTermChanged));
     status =
         new ClusterStatus(
             config, tuning.proposalTimeout(), membership, raftServer, peers, lastContact, applied);
@@ -269,7 +269,7 @@ final class LocalRaftMember {
           + "` on a current member";
     }
     String refused = transport.notAMemberRejectionMessage();
-    if (refused == null || raftServer.view().leader() != null) {
+    if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
       return clusterBootstrap.reasonNotJoinedYet();
     }
     if (transport.isClusterDissolved()) {
@@ -289,7 +289,7 @@ final class LocalRaftMember {
         + "` on a current member";
   }
 
-  private void onViewChanged(RaftView view) {
+  private void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm view) {
     lastView = view;
     proposals.onLeaderChanged();
     leaderChangeLogger.logIfLeaderChanged(view);

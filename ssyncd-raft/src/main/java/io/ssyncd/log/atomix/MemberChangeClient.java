@@ -93,7 +93,7 @@ final class MemberChangeClient {
       pending.done().completeExceptionally(new LogUnavailableException(lastError));
       return;
     }
-    String leader = member.raftServer.view().leader();
+    String leader = member.raftServer.roleLeaderAndTerm().leader();
     CompletableFuture<MemberChangeResult> response;
     if (leader == null) {
       response =

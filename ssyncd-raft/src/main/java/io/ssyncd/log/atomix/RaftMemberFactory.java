@@ -108,11 +108,15 @@ final class RaftMemberFactory {
   }
 
   private LocalRaftMember open(
-      VoteAndAckFiles ledgers, LogEndTracker end, StateMachine machine, LogListener listener)
+      VoteAndAckFiles ledgers,
+      LogEndTracker logEndTracker,
+      StateMachine machine,
+      LogListener listener)
       throws LogRefusedException {
     Transport transport = startTransport();
     try {
-      return new LocalRaftMember(config, tuning, transport, disk, ledgers, end, machine, listener);
+      return new LocalRaftMember(
+          config, tuning, transport, disk, ledgers, logEndTracker, machine, listener);
     } catch (RuntimeException e) {
       transport.stop(STOP_TIMEOUT);
       throw new LogRefusedException(

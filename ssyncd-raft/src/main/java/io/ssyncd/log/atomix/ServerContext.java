@@ -66,10 +66,10 @@ public final class ServerContext extends RaftContext {
       PrimitiveTypeRegistry types,
       ThreadContextFactory threads,
       VoteLedger votes,
-      GuardedLogWriter.Dependencies guards) {
+      GuardedLogWriter.LogWriteComponents guards) {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
-    this.halt = guards.halt();
+    this.halt = guards.fatalErrorHandler();
     this.log = new IndexedRaftLog(super.getLog());
     try {
       this.writer =

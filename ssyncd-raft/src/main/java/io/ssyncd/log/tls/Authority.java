@@ -183,7 +183,7 @@ public final class Authority {
    * afterwards.
    */
   private static CertificateAndKey generateInTempStore(
-      String alias, @org.jspecify.annotations.Nullable Authority signer, String... arguments)
+      String alias, @org.jspecify.annotations.Nullable Authority signer, String... keytoolArguments)
       throws IOException {
     Path directory = Files.createTempDirectory("ssyncd-tls");
     Path file = directory.resolve("store.p12");
@@ -199,7 +199,7 @@ public final class Authority {
           store.store(out, password);
         }
       }
-      new Keytool(file, password).generateKeyPair(arguments);
+      new Keytool(file, password).generateKeyPair(keytoolArguments);
       KeyStore store = KeyStore.getInstance(file.toFile(), password);
       return new CertificateAndKey(
           (X509Certificate) store.getCertificate(alias),

@@ -53,7 +53,7 @@ public record Credentials(
     PrivateKey key = readPrivateKey(files, chain.get(0).getPublicKey());
     for (X509Certificate each : authorities) {
       if (each.getBasicConstraints() < 0) {
-        throw credentialsException(
+        throw newCredentialsException(
             Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
       }
     }
@@ -82,12 +82,12 @@ public record Credentials(
     return unread;
   }
 
-  private static List<X509Certificate> readCertificates(Part part, Path file)
+  private static List<X509Certificate> readCertificates(Part fileRole, Path file)
       throws CredentialsException {
     try {
-      return Pem.parseCertificates(readTlsFile(part, file));
+      return Pem.parseCertificates(readTlsFile(fileRole, file));
     } catch (CertificateException e) {
-      throw credentialsException(part, file, e.getMessage());
+      throw newCredentialsException(fileRole, file, e.getMessage());
     }
   }
 
@@ -96,14 +96,14 @@ public record Credentials(
     try {
       PrivateKey key = Pem.parsePrivateKey(readTlsFile(Part.KEY, files.key()), publicKey);
       if (!isKeyPair(key, publicKey)) {
-        throw credentialsException(
+        throw newCredentialsException(
             Part.KEY,
             files.key(),
             "the key does not match the certificate in " + files.certificate());
       }
       return key;
     } catch (GeneralSecurityException e) {
-      throw credentialsException(Part.KEY, files.key(), e.getMessage());
+      throw newCredentialsException(Part.KEY, files.key(), e.getMessage());
     }
   }
 
@@ -134,12 +134,12 @@ public record Credentials(
     try {
       MemberName named = MemberName.of(presented[0]);
       if (!named.equals(name)) {
-        throw credentialsException(Part.CERTIFICATE, file, describeNameMismatch(named, name));
+        throw newCredentialsException(Part.CERTIFICATE, file, describeNameMismatch(named, name));
       }
       trust.checkServerTrusted(presented, ANY_KEY_EXCHANGE);
       trust.checkClientTrusted(presented, ANY_KEY_EXCHANGE);
     } catch (CertificateException e) {
-      throw credentialsException(Part.CERTIFICATE, file, e.getMessage());
+      throw newCredentialsException(Part.CERTIFICATE, file, e.getMessage());
     }
   }
 
@@ -152,25 +152,25 @@ public record Credentials(
         .formatted(certified.cluster(), own.cluster(), own.cluster());
   }
 
-  private static byte[] readTlsFile(Part part, Path file) throws CredentialsException {
+  private static byte[] readTlsFile(Part fileRole, Path file) throws CredentialsException {
     try {
       return TlsFiles.read(file);
     } catch (NoSuchFileException e) {
-      throw credentialsException(part, file, "the file does not exist");
+      throw newCredentialsException(fileRole, file, "the file does not exist");
     } catch (java.nio.file.AccessDeniedException e) {
-      throw credentialsException(
-          part, file, "the user that runs ssyncd has no permission to read the file");
+      throw newCredentialsException(
+          fileRole, file, "the user that runs ssyncd has no permission to read the file");
     } catch (IOException e) {
       CredentialsException unreadable =
-          credentialsException(part, file, String.valueOf(e.getMessage()));
+          newCredentialsException(fileRole, file, String.valueOf(e.getMessage()));
       unreadable.initCause(e);
       throw unreadable;
     }
   }
 
-  private static CredentialsException credentialsException(
-      Part part, Path file, @org.jspecify.annotations.Nullable String what) {
-    return new CredentialsException(part, file + ": " + what);
+  private static CredentialsException newCredentialsException(
+      Part fileRole, Path file, @org.jspecify.annotations.Nullable String problem) {
+    return new CredentialsException(fileRole, file + ": " + problem);
   }
 
   /** Returns the earliest expiry time in the certificate chain. */

@@ -112,8 +112,8 @@ final class Pem {
     return encodeDerElement(0x30, body.toByteArray());
   }
 
-  private static int derLengthFieldSize(byte[] der, int at) {
-    return der[at] >= 0 ? 1 : 1 + (der[at] & 0x7f);
+  private static int derLengthFieldSize(byte[] der, int offset) {
+    return der[offset] >= 0 ? 1 : 1 + (der[offset] & 0x7f);
   }
 
   private static byte[] encodeDerElement(int tag, byte[] content) {

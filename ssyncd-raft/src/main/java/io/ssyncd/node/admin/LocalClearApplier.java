@@ -133,7 +133,7 @@ public final class LocalClearApplier implements TableListener {
         purge.deletes().stream()
             .map(delete -> ((Mutation.Delete) delete).key())
             .collect(Collectors.groupingBy(key -> key.scope().kind()));
-    for (LocalFeed local : feeds.open(keys.keySet())) {
+    for (LocalFeed local : feeds.openFeedsOfKinds(keys.keySet())) {
       List<SessionKey> its = keys.getOrDefault(local.feed().kind(), List.of());
       var unused =
           local
@@ -147,7 +147,7 @@ public final class LocalClearApplier implements TableListener {
     Scope scope = clear.scope();
     Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
     List<CompletableFuture<SortedMap<Scope, Integer>>> parts = new ArrayList<>();
-    for (LocalFeed local : feeds.open(Set.of(clear.kind()))) {
+    for (LocalFeed local : feeds.openFeedsOfKinds(Set.of(clear.kind()))) {
       if (scope == null || local.feed().covers(scope)) {
         parts.add(
             local

@@ -43,7 +43,7 @@ public final class OperatorCommandExecutor {
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     byte[] entry;
     try {
-      requireWithinStartedAndStoppedFeedLimits(operation);
+      requireFeedCountWithinLimits(operation);
       entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
@@ -74,7 +74,7 @@ public final class OperatorCommandExecutor {
     }
   }
 
-  private void requireWithinStartedAndStoppedFeedLimits(Entry.Operation operation) {
+  private void requireFeedCountWithinLimits(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= LocalFeedRegistry.MAX_FEEDS) {

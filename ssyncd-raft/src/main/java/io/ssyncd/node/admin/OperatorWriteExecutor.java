@@ -113,7 +113,7 @@ public final class OperatorWriteExecutor {
     }
     boolean known =
         reportBuilder.request().lastKnown()
-            ? reportBuilder.checkReplicaNotEmpty()
+            ? reportBuilder.checkReplicaNotEmptyAndReportErrors()
             : awaitReadBarrier(reportBuilder);
     if (!known) {
       return reportBuilder.build(Result.UNAVAILABLE);
@@ -128,14 +128,14 @@ public final class OperatorWriteExecutor {
     boolean wrote = false;
     for (LocalFeed target : targets) {
       if (isBlockedByIngest(target, reportBuilder.request())) {
-        reportBuilder.addIngestConflict(target.feed());
+        reportBuilder.addWriteRefusedDuringIngestError(target.feed());
       } else {
         wrote |= write(target, fence, reportBuilder);
       }
     }
     if (wrote
         && reportBuilder.request().lastKnown()
-        && writesEverythingThatPromotionWrites(reportBuilder.request(), targets)) {
+        && selectsAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
     return reportBuilder.buildFinalReport(wrote);
@@ -159,13 +159,13 @@ public final class OperatorWriteExecutor {
    * Returns whether the operator's request selects all records that a new leader would restore.
    * Only such a request can make this host ready to serve clients.
    */
-  private boolean writesEverythingThatPromotionWrites(
+  private boolean selectsAllRecordsNeededForFailover(
       WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
         && wholeFeeds
-        && targets.containsAll(feeds.open(config.promotion().write()));
+        && targets.containsAll(feeds.openFeedsOfKinds(config.promotion().write()));
   }
 
   private WriteOrder.Fence abortConditionFor(WriteRequest request) {

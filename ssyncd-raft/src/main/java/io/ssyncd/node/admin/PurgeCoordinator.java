@@ -102,7 +102,7 @@ public final class PurgeCoordinator {
       // Commit the time of the purge before the deletions. In the opposite order, a retry after a
       // failure would find no matching records and so would never store the time.
       commitPurgeTimestampPerScope(found);
-      long end = commitDeletionsAndPadding(found);
+      long end = commitDeletionsAndFillLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitCompaction(counts, end);
     } finally {
@@ -134,9 +134,9 @@ public final class PurgeCoordinator {
    * the purged records that remain in Pound or the kernel are older than this time, and so are not
    * replicated again, even after a restart.
    */
-  private void commitPurgeTimestampPerScope(SortedMap<Scope, List<Mutation>> found)
+  private void commitPurgeTimestampPerScope(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
-    for (Scope scope : found.keySet()) {
+    for (Scope scope : deletionsByScope.keySet()) {
       DropWatermark.Target target = DropWatermark.Target.of(scope.kind(), scope);
       UUID request = new DropWatermark(target, HostClock.system().clusterMillis()).newRequestId();
       var unused =
@@ -151,10 +151,10 @@ public final class PurgeCoordinator {
    *
    * @return the log index of the last entry
    */
-  private long commitDeletionsAndPadding(SortedMap<Scope, List<Mutation>> found)
+  private long commitDeletionsAndFillLogSegment(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     BatchBuilder step = new BatchBuilder();
-    for (List<Mutation> deletes : found.values()) {
+    for (List<Mutation> deletes : deletionsByScope.values()) {
       for (Mutation delete : deletes) {
         if (!step.add(delete)) {
           commitDeletes(step);
@@ -167,30 +167,30 @@ public final class PurgeCoordinator {
     }
     long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
-      commitPadding(step);
+      commitLogSegmentFillerEntry(step);
     }
     return commitFinalPurgeEntry(step);
   }
 
-  private void commitDeletes(BatchBuilder step)
+  private void commitDeletes(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitEntryAndResetBatch(step, step.encodePurge(0, /* last= */ false));
+    commitEntryAndResetBatch(batch, batch.encodePurge(0, /* last= */ false));
   }
 
-  private void commitPadding(BatchBuilder step)
+  private void commitLogSegmentFillerEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitEntryAndResetBatch(step, step.encodePurge(PADDING_BYTES, /* last= */ false));
+    commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
-  private long commitFinalPurgeEntry(BatchBuilder step)
+  private long commitFinalPurgeEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    return commitEntryAndResetBatch(step, step.encodePurge(PADDING_BYTES, /* last= */ true));
+    return commitEntryAndResetBatch(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
   }
 
-  private long commitEntryAndResetBatch(BatchBuilder step, byte[] entry)
+  private long commitEntryAndResetBatch(BatchBuilder batch, byte[] entry)
       throws LogUnavailableException, InterruptedException {
-    step.clear();
+    batch.clear();
     return proposer.commit(entry, COMMIT_TIMEOUT).index();
   }
 
@@ -198,7 +198,8 @@ public final class PurgeCoordinator {
    * Waits, with a timeout, until every reachable member reports that the purged records are gone
    * from its disk.
    */
-  private PurgeReport awaitCompaction(SortedMap<Scope, Integer> counts, long end)
+  private PurgeReport awaitCompaction(
+      SortedMap<Scope, Integer> purgedRecordCounts, long finalPurgeIndex)
       throws InterruptedException {
     long until = System.nanoTime() + COMPACTION_TIMEOUT.toNanos();
     while (true) {
@@ -210,13 +211,15 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.lastCompactedPurgeIndex()
+                ? compactor.indexOfLastPurgeErasedFromDisk()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
-        (purged >= end ? done : own || known.member().reachable() ? unfinished : unreachable)
+        (purged >= finalPurgeIndex
+                ? done
+                : own || known.member().reachable() ? unfinished : unreachable)
             .add(name);
       }
       if (unfinished.isEmpty() || System.nanoTime() - until >= 0) {
-        return new PurgeReport(counts, end, done, unfinished, unreachable);
+        return new PurgeReport(purgedRecordCounts, finalPurgeIndex, done, unfinished, unreachable);
       }
       Thread.sleep(POLL_INTERVAL_MS);
     }

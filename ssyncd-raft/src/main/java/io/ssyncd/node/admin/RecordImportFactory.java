@@ -34,7 +34,7 @@ public final class RecordImportFactory {
     CompletableFuture<RecordImport> opened = new CompletableFuture<>();
     loop.execute(
         () -> {
-          LeaderFeeds leading = promotion.feeds();
+          LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
           if (leading == null) {
             opened.completeExceptionally(new LogUnavailableException(describeRefusal()));
           } else {

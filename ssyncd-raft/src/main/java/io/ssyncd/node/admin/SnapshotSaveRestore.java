@@ -68,16 +68,16 @@ public final class SnapshotSaveRestore {
   /**
    * Writes an up-to-date snapshot of the replicated state to a stream.
    *
-   * @param withheld selects keys that must not be disclosed
+   * @param isSecretKey selects keys that must not be disclosed
    * @return the snapshot's header, or empty if such a key exists; nothing is written in that case
    */
-  public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
+  public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> isSecretKey)
       throws IOException, LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
     TableCopy copy = table.copy();
     if (copy.records().values().stream()
         .flatMap(List::stream)
-        .anyMatch(record -> withheld.test(record.key()))) {
+        .anyMatch(record -> isSecretKey.test(record.key()))) {
       return Optional.empty();
     }
     return Optional.of(
@@ -88,25 +88,25 @@ public final class SnapshotSaveRestore {
   /**
    * Replaces the replicated state with a saved snapshot.
    *
-   * @param otherCluster whether to accept a snapshot from a cluster with a different name
+   * @param allowOtherCluster whether to accept a snapshot from a cluster with a different name
    */
-  public RestoreReport restore(InputStream from, boolean otherCluster)
+  public RestoreReport restore(InputStream from, boolean allowOtherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
     if (!busy.compareAndSet(false, true)) {
       throw new LogUnavailableException("Another snapshot restore is in progress on this member.");
     }
     try {
       SavedTableReader reader = new SavedTableReader(from);
-      checkRestorable(reader.header(), otherCluster);
+      checkRestorable(reader.header(), allowOtherCluster);
       return new RestoreOperation(reader).run();
     } finally {
       busy.set(false);
     }
   }
 
-  private void checkRestorable(SavedTable saved, boolean otherCluster)
+  private void checkRestorable(SavedTable saved, boolean allowOtherCluster)
       throws RestoreRefusedException {
-    if (!saved.cluster().equals(config.log().cluster()) && !otherCluster) {
+    if (!saved.cluster().equals(config.log().cluster()) && !allowOtherCluster) {
       throw new RestoreRefusedException(
           "the snapshot was saved from cluster "
               + saved.cluster()

@@ -69,7 +69,7 @@ final class WriteReportBuilder {
    * empty or older than it was before the daemon restarted. Both can happen after a start without a
    * quorum, because the member then loads its snapshot but cannot apply later log entries.
    */
-  boolean checkReplicaNotEmpty() {
+  boolean checkReplicaNotEmptyAndReportErrors() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"
@@ -119,7 +119,7 @@ final class WriteReportBuilder {
    * Records that a write was refused because this leader is ingesting sessions from the farm's
    * Pound.
    */
-  void addIngestConflict(Feed feed) {
+  void addWriteRefusedDuringIngestError(Feed feed) {
     errors.add(
         feed
             + ": the write was refused, because this leader is replicating new sessions from the"
@@ -132,9 +132,9 @@ final class WriteReportBuilder {
   /**
    * Builds the report of a finished write.
    *
-   * @param wrote whether any sink was written, or inspected in a dry run
+   * @param anySinkWritten whether any sink was written, or inspected in a dry run
    */
-  WriteReport buildFinalReport(boolean wrote) {
+  WriteReport buildFinalReport(boolean anySinkWritten) {
     if (table.epoch() != epoch) {
       notes.add(
           "A leader took over during this write (new leader epoch "
@@ -144,7 +144,7 @@ final class WriteReportBuilder {
               + "), so the written records may be out of date. Repeat ssyncdctl write to include"
               + " later changes.");
     }
-    if (!wrote) {
+    if (!anySinkWritten) {
       boolean refused = refusedWhileIngesting && !failed;
       return build(refused ? Result.NOT_WHILE_INGESTING : Result.UNAVAILABLE);
     }

@@ -64,16 +64,17 @@ public final class DataDirectory implements AutoCloseable {
   /**
    * Creates the directory if necessary, locks it, and removes other users' access.
    *
-   * @param renamed whether to accept this member's directory from a cluster with another name, and
-   *     rebind it to this cluster
+   * @param allowClusterRename whether to accept this member's directory from a cluster with another
+   *     name, and rebind it to this cluster
    * @throws LogRefusedException if the directory is unusable, locked, or belongs to another member
    */
-  public static DataDirectory open(Path directory, String cluster, String member, boolean renamed)
+  public static DataDirectory open(
+      Path directory, String cluster, String member, boolean allowClusterRename)
       throws LogRefusedException {
     ensureWritableDirectory(directory);
     DataDirectory opened = lock(directory);
     try {
-      opened.verifyIdentity(cluster, member, renamed);
+      opened.verifyIdentity(cluster, member, allowClusterRename);
       OwnFiles.closeOne(directory.resolve("log"));
       OwnFiles.closeOne(directory.resolve("pound"));
       OwnFiles.close(directory);
@@ -157,11 +158,11 @@ public final class DataDirectory implements AutoCloseable {
     return text.matches("\\d+") ? text : null;
   }
 
-  private void verifyIdentity(String cluster, String member, boolean renamed)
+  private void verifyIdentity(String cluster, String member, boolean allowClusterRename)
       throws IOException, LogRefusedException {
     Identity wanted = new Identity(cluster, member);
     Identity found = Identity.read(directory).orElse(null);
-    boolean same = found != null && renamed && found.member().equals(member);
+    boolean same = found != null && allowClusterRename && found.member().equals(member);
     if (found == null || (same && !found.equals(wanted))) {
       wanted.write(directory);
       return;

@@ -31,12 +31,12 @@ public final class MaintenanceModeFlag {
    *
    * @throws IOException if the marker file cannot be updated; the mode is then unchanged
    */
-  public synchronized void setEnabled(boolean wanted) throws IOException {
-    if (wanted) {
+  public synchronized void setEnabled(boolean shouldEnable) throws IOException {
+    if (shouldEnable) {
       OwnFiles.write(file, "until ssyncdctl maintenance off\n");
     } else {
       Files.deleteIfExists(file);
     }
-    enabled = wanted;
+    enabled = shouldEnable;
   }
 }

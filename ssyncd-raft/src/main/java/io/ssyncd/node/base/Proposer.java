@@ -102,9 +102,9 @@ public final class Proposer implements AutoCloseable {
    *
    * @param description describes the entry in the message that is logged for each retry
    */
-  public CompletableFuture<Committed> proposeWhile(
-      BooleanSupplier wanted, String description, byte[] entry) {
-    return startProposal(new PendingProposal(entry, wanted, description));
+  public CompletableFuture<Committed> proposeAndRetryWhile(
+      BooleanSupplier shouldRetry, String description, byte[] entry) {
+    return startProposal(new PendingProposal(entry, shouldRetry, description));
   }
 
   /**

@@ -146,8 +146,8 @@ public final class LeaderClockOffset {
     }
   }
 
-  private void resetEstimateForLeader(@Nullable String next) {
-    ingestingLeader = next;
+  private void resetEstimateForLeader(@Nullable String newLeader) {
+    ingestingLeader = newLeader;
     hasEstimate = false;
     leaderClockJumped = false;
   }
@@ -179,26 +179,26 @@ public final class LeaderClockOffset {
    * round-trip time would change the offset, and each new offset rewrites the timestamps of the
    * kernel entries.
    */
-  private boolean isWorseEstimate(ClockOffset offset, long now) {
+  private boolean isWorseEstimate(ClockOffset offset, long measuredOffsetMs) {
     long maxDifferenceMs = error.plus(offset.error()).toMillis() + ROUNDING_ERROR_MS;
     return offset.error().compareTo(error) > 0
         && clock.steadyMillis() - measuredMs < ESTIMATE_RETENTION.toMillis()
-        && Math.abs(now - aheadOfMonotonicMs) <= maxDifferenceMs;
+        && Math.abs(measuredOffsetMs - aheadOfMonotonicMs) <= maxDifferenceMs;
   }
 
-  private void setOffset(long ahead) {
-    if (ahead == aheadMs) {
+  private void setOffset(long leaderAheadMs) {
+    if (leaderAheadMs == aheadMs) {
       return;
     }
-    aheadMs = ahead;
+    aheadMs = leaderAheadMs;
     // Log only large changes, because the estimate constantly varies by a few milliseconds.
-    if (ahead != 0 && Math.abs(ahead - lastLoggedOffsetMs) >= LOG_THRESHOLD_MS) {
-      lastLoggedOffsetMs = ahead;
+    if (leaderAheadMs != 0 && Math.abs(leaderAheadMs - lastLoggedOffsetMs) >= LOG_THRESHOLD_MS) {
+      lastLoggedOffsetMs = leaderAheadMs;
       log.info(
           "The xt_recent and nftables records carry timestamps from {}, whose clock is {} ms ahead"
               + " of this host's (+/- {} ms). This host corrects the timestamps by that offset.",
           ingestingLeader,
-          ahead,
+          leaderAheadMs,
           error.toNanos() / 1e6);
     }
     onChange.run();

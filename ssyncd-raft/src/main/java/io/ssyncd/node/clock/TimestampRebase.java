@@ -87,7 +87,7 @@ public final class TimestampRebase {
               + " timestamps and replicating the records again.",
           records.size(),
           ahead);
-      submitRecords(records, 0, ahead, done);
+      submitRecordsWithShiftedTimestamps(records, 0, ahead, done);
     }
     return done;
   }
@@ -96,11 +96,14 @@ public final class TimestampRebase {
    * Queues converted records until the ingest queue is full, and continues after those are
    * committed.
    */
-  private void submitRecords(
-      List<SessionRecord> records, int from, long ahead, CompletableFuture<Void> done) {
-    int next = from;
+  private void submitRecordsWithShiftedTimestamps(
+      List<SessionRecord> records,
+      int startIndex,
+      long clockOffsetMs,
+      CompletableFuture<Void> done) {
+    int next = startIndex;
     while (next < records.size()
-        && intake.offer(new Mutation.Put(records.get(next).later(-ahead)))) {
+        && intake.offer(new Mutation.Put(records.get(next).later(-clockOffsetMs)))) {
       next++;
     }
     int nextIndex = next;
@@ -114,7 +117,8 @@ public final class TimestampRebase {
                           if (leaderTerm.hasEnded()) {
                             done.complete(null);
                           } else if (nextIndex < records.size()) {
-                            submitRecords(records, nextIndex, ahead, done);
+                            submitRecordsWithShiftedTimestamps(
+                                records, nextIndex, clockOffsetMs, done);
                           } else {
                             clock.switchToLocalClock();
                             done.complete(null);

@@ -41,14 +41,14 @@ sealed interface DiffRequest {
   record GetScopeDigests(UUID request, int offset) implements DiffRequest {}
 
   /** Requests the digests of the hash buckets of one farm, table or map. */
-  record GetBucketDigests(UUID request, Scope scope, int count) implements DiffRequest {}
+  record GetBucketDigests(UUID request, Scope scope, int bucketCount) implements DiffRequest {}
 
   /**
    * Requests the records of one hash bucket.
    *
    * @param offset the number of records already received
    */
-  record GetBucketRecords(UUID request, Scope scope, int count, int bucket, int offset)
+  record GetBucketRecords(UUID request, Scope scope, int bucketCount, int bucket, int offset)
       implements DiffRequest {}
 
   /** Ends the comparison, so that the member can release its frozen copy. */
@@ -66,10 +66,10 @@ sealed interface DiffRequest {
         to.writeInt(summary.offset());
       } else if (this instanceof GetBucketDigests buckets) {
         writeScope(buckets.scope(), to);
-        to.writeInt(buckets.count());
+        to.writeInt(buckets.bucketCount());
       } else if (this instanceof GetBucketRecords records) {
         writeScope(records.scope(), to);
-        to.writeInt(records.count());
+        to.writeInt(records.bucketCount());
         to.writeInt(records.bucket());
         to.writeInt(records.offset());
       }

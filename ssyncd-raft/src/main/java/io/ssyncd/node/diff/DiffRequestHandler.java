@@ -71,9 +71,9 @@ final class DiffRequestHandler {
     try (DataOutputStream to = new DataOutputStream(bytes)) {
       to.writeByte(OK);
       if (request instanceof DiffRequest.GetScopeDigests summary) {
-        writeSummary(table, summary.offset(), to);
+        writeScopeDigests(table, summary.offset(), to);
       } else if (request instanceof DiffRequest.GetBucketDigests buckets) {
-        writeBuckets(table.hashBuckets(buckets.scope(), buckets.count()), to);
+        writeBuckets(table.hashBuckets(buckets.scope(), buckets.bucketCount()), to);
       } else if (request instanceof DiffRequest.GetBucketRecords records) {
         writeRecords(table, records, to);
       }
@@ -85,15 +85,15 @@ final class DiffRequestHandler {
     return new byte[] {status};
   }
 
-  private static void writeSummary(FrozenTable table, int after, DataOutputStream to)
+  private static void writeScopeDigests(FrozenTable table, int scopeOffset, DataOutputStream to)
       throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.index());
     to.writeUTF(truncateAndAppendHash(table.metadataDescription()));
-    int end = Math.min(scopes.size(), Math.max(0, after) + 500);
+    int end = Math.min(scopes.size(), Math.max(0, scopeOffset) + 500);
     to.writeBoolean(end < scopes.size());
-    to.writeShort(Math.max(0, end - after));
-    for (int i = Math.max(0, after); i < end; i++) {
+    to.writeShort(Math.max(0, end - scopeOffset));
+    for (int i = Math.max(0, scopeOffset); i < end; i++) {
       Scope scope = scopes.get(i);
       DiffRequest.writeScope(scope, to);
       to.writeInt(table.records(scope).size());
@@ -117,23 +117,25 @@ final class DiffRequestHandler {
   }
 
   private static void writeRecords(
-      FrozenTable table, DiffRequest.GetBucketRecords wanted, DataOutputStream to)
+      FrozenTable table, DiffRequest.GetBucketRecords recordsRequest, DataOutputStream to)
       throws IOException {
-    ScopeBuckets buckets = table.hashBuckets(wanted.scope(), wanted.count());
-    if (wanted.bucket() < 0 || wanted.bucket() >= buckets.count() || wanted.offset() < 0) {
+    ScopeBuckets buckets = table.hashBuckets(recordsRequest.scope(), recordsRequest.bucketCount());
+    if (recordsRequest.bucket() < 0
+        || recordsRequest.bucket() >= buckets.count()
+        || recordsRequest.offset() < 0) {
       throw new IllegalArgumentException(
-          "the comparison request names the unknown hash bucket " + wanted.bucket());
+          "the comparison request names the unknown hash bucket " + recordsRequest.bucket());
     }
-    List<SessionRecord> records = buckets.records(wanted.bucket());
-    int end = Math.min(wanted.offset(), records.size());
+    List<SessionRecord> records = buckets.records(recordsRequest.bucket());
+    int end = Math.min(recordsRequest.offset(), records.size());
     int bytes = 0;
     while (end < records.size()
         && bytes + 2 + RecordCodec.size(records.get(end)) <= MAX_RESPONSE_BYTES) {
       bytes += 2 + RecordCodec.size(records.get(end++));
     }
     to.writeBoolean(end < records.size());
-    to.writeShort(Math.max(0, end - wanted.offset()));
-    for (int i = wanted.offset(); i < end; i++) {
+    to.writeShort(Math.max(0, end - recordsRequest.offset()));
+    for (int i = recordsRequest.offset(); i < end; i++) {
       ByteBuffer buffer = ByteBuffer.allocate(RecordCodec.size(records.get(i)));
       RecordCodec.write(records.get(i), buffer);
       to.writeShort(buffer.position());

@@ -39,10 +39,10 @@ final class FrozenTable {
   }
 
   /** Returns the hash buckets of a farm, table or map. The last result is cached. */
-  ScopeBuckets hashBuckets(Scope scope, int count) {
+  ScopeBuckets hashBuckets(Scope scope, int bucketCount) {
     ScopeBuckets known = cachedBuckets;
-    if (known == null || !scope.equals(cachedScope) || known.count() != count) {
-      known = ScopeBuckets.of(scope, records(scope), count);
+    if (known == null || !scope.equals(cachedScope) || known.count() != bucketCount) {
+      known = ScopeBuckets.of(scope, records(scope), bucketCount);
       cachedBuckets = known;
       cachedScope = scope;
     }

@@ -85,11 +85,11 @@ final class FrozenTableRegistry implements TableListener {
     }
     PendingComparison known = comparisons.get(mark.request());
     if (known != null && known.frozen == null) {
-      known.frozen = new FrozenTable(table.copy(), describeMetadata());
+      known.frozen = new FrozenTable(table.copy(), describeEpochAndFeedState());
     }
   }
 
-  private String describeMetadata() {
+  private String describeEpochAndFeedState() {
     return "epoch "
         + table.epoch()
         + ", ingester "

@@ -92,8 +92,8 @@ final class ReplicaComparison {
    */
   TableDiff compare() throws LogUnavailableException, InterruptedException {
     try {
-      MemberScopeDigests one = fetchSummary(first);
-      MemberScopeDigests two = fetchSummary(second);
+      MemberScopeDigests one = fetchScopeDigests(first);
+      MemberScopeDigests two = fetchScopeDigests(second);
       SortedSet<Scope> all = new TreeSet<>(one.scopes().keySet());
       all.addAll(two.scopes().keySet());
       for (Scope scope : all) {
@@ -131,7 +131,7 @@ final class ReplicaComparison {
     }
   }
 
-  private MemberScopeDigests fetchSummary(String member)
+  private MemberScopeDigests fetchScopeDigests(String member)
       throws IOException, LogUnavailableException, InterruptedException {
     SortedMap<Scope, ScopeDigest> scopes = new TreeMap<>();
     while (true) {
@@ -151,39 +151,39 @@ final class ReplicaComparison {
     }
   }
 
-  private void compareHashBucketsOfScope(Scope scope, int count)
+  private void compareHashBucketsOfScope(Scope scope, int bucketCount)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
-    long[] firstSide = fetchBucketDigests(first, scope, count);
-    long[] secondSide = fetchBucketDigests(second, scope, count);
-    for (int bucket = 0; bucket < count; bucket++) {
+    long[] firstSide = fetchBucketDigests(first, scope, bucketCount);
+    long[] secondSide = fetchBucketDigests(second, scope, bucketCount);
+    for (int bucket = 0; bucket < bucketCount; bucket++) {
       if (firstSide[bucket] != secondSide[bucket]) {
         if (records.size() >= maxRecords) {
           truncated = true;
           return;
         }
-        compareBucket(scope, count, bucket);
+        compareBucket(scope, bucketCount, bucket);
       }
     }
   }
 
-  private long[] fetchBucketDigests(String member, Scope scope, int count)
+  private long[] fetchBucketDigests(String member, Scope scope, int bucketCount)
       throws IOException, LogUnavailableException, InterruptedException {
     DataInputStream from =
-        sendWithRetry(member, new DiffRequest.GetBucketDigests(request, scope, count));
-    if (from.readInt() != count) {
+        sendWithRetry(member, new DiffRequest.GetBucketDigests(request, scope, bucketCount));
+    if (from.readInt() != bucketCount) {
       throw new IOException(member + " uses a different number of hash buckets for the comparison");
     }
-    long[] digests = new long[count];
-    for (int i = 0; i < count; i++) {
+    long[] digests = new long[bucketCount];
+    for (int i = 0; i < bucketCount; i++) {
       digests[i] = from.readLong();
     }
     return digests;
   }
 
-  private void compareBucket(Scope scope, int count, int bucket)
+  private void compareBucket(Scope scope, int bucketCount, int bucket)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
-    Map<SessionKey, SessionRecord> firstSide = fetchRecords(first, scope, count, bucket);
-    Map<SessionKey, SessionRecord> secondSide = fetchRecords(second, scope, count, bucket);
+    Map<SessionKey, SessionRecord> firstSide = fetchRecords(first, scope, bucketCount, bucket);
+    Map<SessionKey, SessionRecord> secondSide = fetchRecords(second, scope, bucketCount, bucket);
     for (SessionRecord one : firstSide.values()) {
       SessionRecord two = secondSide.remove(one.key());
       if (!one.equals(two)) {
@@ -202,13 +202,14 @@ final class ReplicaComparison {
   }
 
   private Map<SessionKey, SessionRecord> fetchRecords(
-      String member, Scope scope, int count, int bucket)
+      String member, Scope scope, int bucketCount, int bucket)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
     Map<SessionKey, SessionRecord> all = new LinkedHashMap<>();
     while (true) {
       DataInputStream from =
           sendWithRetry(
-              member, new DiffRequest.GetBucketRecords(request, scope, count, bucket, all.size()));
+              member,
+              new DiffRequest.GetBucketRecords(request, scope, bucketCount, bucket, all.size()));
       boolean hasMore = from.readBoolean();
       int recordCount = from.readUnsignedShort();
       for (int i = 0; i < recordCount; i++) {

@@ -145,14 +145,15 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
         new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
     try {
       comparison.registerComparisonOnBothMembers();
-      commitMarker(request);
+      commitComparisonMarkerEntry(request);
       return comparison.compare();
     } finally {
       comparison.releaseFrozenCopies();
     }
   }
 
-  private void commitMarker(UUID request) throws LogUnavailableException, InterruptedException {
+  private void commitComparisonMarkerEntry(UUID request)
+      throws LogUnavailableException, InterruptedException {
     CompletableFuture<?> mark;
     try {
       mark = propose.apply(EntryCodec.encode(new Entry.Mark(request)));
@@ -171,15 +172,16 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
         member + " did not respond");
   }
 
-  private static <T> T awaitResponse(CompletableFuture<T> response, String why)
+  private static <T> T awaitResponse(CompletableFuture<T> response, String failureMessage)
       throws LogUnavailableException, InterruptedException {
     try {
       return response.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
-      throw new LogUnavailableException(why + ": " + cause.getMessage(), cause);
+      throw new LogUnavailableException(failureMessage + ": " + cause.getMessage(), cause);
     } catch (TimeoutException e) {
-      throw new LogUnavailableException(why + " within " + RESPONSE_TIMEOUT_SECONDS + " s.", e);
+      throw new LogUnavailableException(
+          failureMessage + " within " + RESPONSE_TIMEOUT_SECONDS + " s.", e);
     }
   }
 

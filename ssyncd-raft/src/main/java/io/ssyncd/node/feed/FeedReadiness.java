@@ -59,16 +59,16 @@ public final class FeedReadiness {
    * @param configured whether this host's configuration names the farm or kind
    * @param writtenOnPromotion whether {@code promotion.write} includes the kind
    * @param standbySyncEnabled whether standby sync is enabled
-   * @param longInterval whether the standby sync interval exceeds one second
+   * @param syncIntervalExceedsOneSecond whether the standby sync interval exceeds one second
    * @param vipFollowsLeader whether a track file moves the VIP to the leader
    */
   public record RoleAndSettings(
-      boolean leads,
+      boolean isLeader,
       boolean caughtUp,
       boolean configured,
       boolean writtenOnPromotion,
       boolean standbySyncEnabled,
-      boolean longInterval,
+      boolean syncIntervalExceedsOneSecond,
       boolean vipFollowsLeader,
       boolean holdsVip,
       StandbyProxyMarker marker) {}
@@ -104,12 +104,12 @@ public final class FeedReadiness {
             Optional.of(
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
     Readiness host =
-        endpointReadiness.orElseGet(() -> proxy ? fallbackProxyReadiness() : Readiness.READY);
+        endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
     if (!setup.writtenOnPromotion()) {
       Readiness omitted =
           records == 0
               ? Readiness.READY
-              : readinessLimitedByConfiguration(
+              : createReadinessForIntendedLimitation(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
@@ -140,11 +140,11 @@ public final class FeedReadiness {
       trafficNanos = nowNanos;
     }
     everConnected |= connected;
-    failed = !connected && (failed || (wasConnected && (setup.leads() || !ledWhileConnected)));
-    ledWhileConnected = connected && (ledWhileConnected || setup.leads());
+    failed = !connected && (failed || (wasConnected && (setup.isLeader() || !ledWhileConnected)));
+    ledWhileConnected = connected && (ledWhileConnected || setup.isLeader());
     wasConnected = connected;
-    writtenAsLeader = setup.leads() && (writtenAsLeader || local.source().isIngesting());
-    if (!connected || setup.leads() || setup.holdsVip() || !local.feed().kind().isProxy()) {
+    writtenAsLeader = setup.isLeader() && (writtenAsLeader || local.source().isIngesting());
+    if (!connected || setup.isLeader() || setup.holdsVip() || !local.feed().kind().isProxy()) {
       idleSinceNanos = null;
     } else if (idleSinceNanos == null) {
       idleSinceNanos = nowNanos;
@@ -167,7 +167,7 @@ public final class FeedReadiness {
       return Readiness.unavailable("the farm is not configured on this host").asDeliberate();
     }
     boolean expected =
-        setup.leads()
+        setup.isLeader()
             || failed
             || ranOnStandby
             || (setup.standbySyncEnabled()
@@ -185,7 +185,7 @@ public final class FeedReadiness {
    * Computes the readiness of a proxy whose endpoint does not implement {@link
    * io.ssyncd.node.Endpoint#readiness}.
    */
-  private Readiness fallbackProxyReadiness() {
+  private Readiness computeDefaultProxyReadiness() {
     if (local.source().sendsNoEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
@@ -221,28 +221,29 @@ public final class FeedReadiness {
       return Readiness.catchingUp(
           "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
-    if (!setup.standbySyncEnabled() && !setup.leads()) {
+    if (!setup.standbySyncEnabled() && !setup.isLeader()) {
       backlog.onContentsLost();
       return records == 0
           ? Readiness.READY
-          : readinessLimitedByConfiguration(
+          : createReadinessForIntendedLimitation(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               records);
     }
     if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
       backlog.onContentsLost();
-    } else if (setup.leads() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
+    } else if (setup.isLeader() && !local.health().isPromotionWriteRunningOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =
         local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
     Readiness readiness = backlog.readiness(records, left, nowNanos);
-    boolean current = setup.standbySyncEnabled() && !setup.longInterval();
+    boolean current = setup.standbySyncEnabled() && !setup.syncIntervalExceedsOneSecond();
     return current || writtenAsLeader ? readiness : readiness.asDeliberate();
   }
 
-  private Readiness readinessLimitedByConfiguration(Impact impact, String reason, long records) {
+  private Readiness createReadinessForIntendedLimitation(
+      Impact impact, String reason, long records) {
     Duration estimate =
         impact == Impact.DELAY ? local.backlog().estimateWriteTime(records) : Duration.ZERO;
     return new Readiness(impact, reason, records, estimate, true);

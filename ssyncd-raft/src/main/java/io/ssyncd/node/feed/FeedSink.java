@@ -76,7 +76,7 @@ public final class FeedSink {
    * firewall reload does with kernel tables. If there are any, all records count as unwritten
    * again.
    */
-  Set<Scope> pollEmptiedScopes() {
+  Set<Scope> pollScopesFlushedByOtherPrograms() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
       backlog.onContentsLost();

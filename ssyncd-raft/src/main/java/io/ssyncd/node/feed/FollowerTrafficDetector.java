@@ -29,7 +29,7 @@ public final class FollowerTrafficDetector {
   private long lastSampleNanos;
   private volatile @Nullable Warning warning;
 
-  private record TrafficSample(long events, int windows) {}
+  private record TrafficSample(long eventCount, int consecutiveWindowsWithTraffic) {}
 
   public FollowerTrafficDetector() {
     this(WINDOW);
@@ -45,8 +45,8 @@ public final class FollowerTrafficDetector {
   }
 
   /** Samples the event counters and updates the warning. Call at least once per sampling window. */
-  public void tick(boolean leads, List<LocalFeed> feeds) {
-    if (leads) {
+  public void tick(boolean isLeader, List<LocalFeed> feeds) {
+    if (isLeader) {
       samples.clear();
       warning = null;
       return;
@@ -60,7 +60,7 @@ public final class FollowerTrafficDetector {
     TreeSet<String> lost = new TreeSet<>();
     for (LocalFeed local : feeds) {
       TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
-      if (its != null && its.windows() >= WINDOWS) {
+      if (its != null && its.consecutiveWindowsWithTraffic() >= WINDOWS) {
         (local.standbyController().isForwarding() ? merged : lost).add(local.feed().name());
       }
     }
@@ -74,8 +74,11 @@ public final class FollowerTrafficDetector {
                     + " Check which host holds the VIP.");
   }
 
-  private static String describeSessionStatusOfFarms(TreeSet<String> farms, String fate) {
-    return farms.isEmpty() ? "" : " The sessions of " + String.join(", ", farms) + " " + fate + ".";
+  private static String describeSessionStatusOfFarms(
+      TreeSet<String> farms, String replicationStatus) {
+    return farms.isEmpty()
+        ? ""
+        : " The sessions of " + String.join(", ", farms) + " " + replicationStatus + ".";
   }
 
   private TrafficSample takeSample(LocalFeed local) {
@@ -87,9 +90,9 @@ public final class FollowerTrafficDetector {
     TrafficSample before = samples.get(local.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null
-        && events > before.events()
+        && events > before.eventCount()
         && (standby || !local.writer().isWritingOrWroteWithin(window))) {
-      now = new TrafficSample(events, before.windows() + 1);
+      now = new TrafficSample(events, before.consecutiveWindowsWithTraffic() + 1);
     }
     samples.put(local.feed(), now);
     return now;

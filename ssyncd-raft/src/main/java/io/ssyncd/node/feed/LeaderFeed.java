@@ -49,7 +49,7 @@ public final class LeaderFeed {
   private final Runnable onPhaseChange;
   private final Backoff retry;
   private final ProxyRestartBackoff restartBackoff;
-  private final MergedRecordWriter merged;
+  private final ForwardedRecordWriter merged;
 
   private PromotionPhase phase = PromotionPhase.WAITING;
   private boolean writeAttempted;
@@ -109,7 +109,7 @@ public final class LeaderFeed {
             ingest::doAllMembersSupportLabels);
     this.rebase = rebase;
     this.merged =
-        new MergedRecordWriter(
+        new ForwardedRecordWriter(
             local,
             leaderTerm,
             localTimeTable,
@@ -128,7 +128,7 @@ public final class LeaderFeed {
     return intake;
   }
 
-  MergedRecordWriter forwardedRecordWriter() {
+  ForwardedRecordWriter forwardedRecordWriter() {
     return merged;
   }
 
@@ -176,8 +176,8 @@ public final class LeaderFeed {
             .whenComplete((reports, error) -> loop.execute(() -> onWriteEnded(now, reports)));
   }
 
-  private void onWriteEnded(CancellableTask<?> which, @Nullable List<ScopeReport> reports) {
-    if (which != write || phase != PromotionPhase.WRITING) {
+  private void onWriteEnded(CancellableTask<?> finishedWrite, @Nullable List<ScopeReport> reports) {
+    if (finishedWrite != write || phase != PromotionPhase.WRITING) {
       return;
     }
     write = null;
@@ -216,9 +216,7 @@ public final class LeaderFeed {
 
   /** Starts ingesting local changes if the sink has been written and ingest is not running yet. */
   void startIngest() {
-    if (phase != PromotionPhase.WRITTEN
-        || rebasingTimestamps
-        || !checkOrStartTimestampConversion()) {
+    if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
       return;
     }
     if (local.source().start(intake)) {
@@ -232,7 +230,7 @@ public final class LeaderFeed {
    * Returns whether the replicated timestamps use this host's clock. If not, starts converting
    * them.
    */
-  private boolean checkOrStartTimestampConversion() {
+  private boolean ensureTimestampsUseLocalClock() {
     if (feed().kind().isProxy() || rebase.switchToLocalClockIfOffsetIsZero()) {
       return true;
     }

@@ -3,9 +3,9 @@ package io.ssyncd.node.feed;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.ImportIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
-import io.ssyncd.node.ingest.MergeIntake;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -27,7 +27,7 @@ public final class LeaderFeeds {
   private final List<Kind> order;
   private final Duration kindTimeout;
   private final IngestBatcher ingest;
-  private final MergeIntake merges;
+  private final ForwardedRecordMerger merges;
   private final NodeLoop loop;
   private final Function<LocalFeed, LeaderFeed> feedFactory;
   private final SortedMap<Feed, LeaderFeed> feeds = new TreeMap<>();
@@ -43,7 +43,7 @@ public final class LeaderFeeds {
       List<Kind> order,
       Duration kindTimeout,
       IngestBatcher ingest,
-      MergeIntake merges,
+      ForwardedRecordMerger merges,
       NodeLoop loop,
       Function<LocalFeed, LeaderFeed> feedFactory,
       List<LocalFeed> feeds) {
@@ -118,9 +118,9 @@ public final class LeaderFeeds {
   }
 
   /** Starts ingest for every feed whose sink has been written, or pauses ingest for all feeds. */
-  public void setIngesting(boolean wanted) {
+  public void setIngesting(boolean shouldIngest) {
     for (LeaderFeed feed : feeds.values()) {
-      if (wanted) {
+      if (shouldIngest) {
         feed.startIngest();
       } else {
         feed.pauseIngest();

@@ -163,7 +163,7 @@ public final class LocalFeed {
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.warning()).forEach(all::add);
-    if (counters.hadOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
+    if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
       all.add(
           WarningCatalogue.UNFIT_CHANGES.createWarning(
               feed

@@ -123,13 +123,15 @@ public final class LocalFeedRegistry implements HostRecords {
   /**
    * Applies a reloaded configuration.
    *
-   * @param kinds the endpoint factories to use from now on
+   * @param endpointFactories the endpoint factories to use from now on
    * @param shouldReopen selects the active feeds to close and reopen
    */
   public void reconfigure(
-      List<Feed> feeds, Collection<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
+      List<Feed> feeds,
+      Collection<EndpointFactory> endpointFactories,
+      Predicate<Feed> shouldReopen) {
     configured = List.copyOf(feeds);
-    kinds.forEach(factory -> factories.put(factory.kind(), factory));
+    endpointFactories.forEach(factory -> factories.put(factory.kind(), factory));
     List.copyOf(live.values()).stream()
         .filter(local -> shouldReopen.test(local.feed()))
         .forEach(this::close);
@@ -142,7 +144,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** Returns the successfully opened feeds of the given record kinds, in the order of the kinds. */
-  public List<LocalFeed> open(Collection<Kind> kinds) {
+  public List<LocalFeed> openFeedsOfKinds(Collection<Kind> kinds) {
     return kinds.stream()
         .flatMap(kind -> publishedFeeds.stream().filter(local -> local.feed().kind() == kind))
         .filter(LocalFeed::isOpen)
@@ -278,7 +280,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isConvertedToOtherKindOnPromotion);
+        endpoint.takenInElsewhere(this::isRestoredAsDifferentRecordKind);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -301,14 +303,14 @@ public final class LocalFeedRegistry implements HostRecords {
   boolean isWrittenOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isConvertedToOtherKindOnPromotion(scope);
+        || isRestoredAsDifferentRecordKind(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isConvertedToOtherKindOnPromotion(Scope scope) {
+  private boolean isRestoredAsDifferentRecordKind(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
         .anyMatch(local -> !local.feed().covers(scope) && local.sink().writesRecordsOf(scope));

@@ -84,10 +84,10 @@ final class SinkBacklog {
    * The counts at the start of a write. A successful write has covered all record changes and all
    * losses counted here.
    *
-   * @param changes the number of changes to the replicated records so far
-   * @param losses how many times Pound or the kernel has lost all its records so far
+   * @param recordChangeCount the number of changes to the replicated records so far
+   * @param contentLossCount how many times Pound or the kernel has lost all its records so far
    */
-  record CountersAtWriteStart(long changes, long losses, long startNanos) {}
+  record CountersAtWriteStart(long recordChangeCount, long contentLossCount, long startNanos) {}
 
   SinkBacklog(Feed feed) {
     recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
@@ -135,8 +135,8 @@ final class SinkBacklog {
    * @param records the number of records that were written
    */
   synchronized void onWriteSucceeded(CountersAtWriteStart write, long records, long nowNanos) {
-    written = Math.max(written, write.changes());
-    refills = Math.max(refills, write.losses());
+    written = Math.max(written, write.recordChangeCount());
+    refills = Math.max(refills, write.contentLossCount());
     if (records > 0) {
       // Exclude the time spent reading the records back for verification, because a failover does
       // not wait for that step.
@@ -170,7 +170,7 @@ final class SinkBacklog {
    * Returns whether enough changes are pending that a write should start early, before they would
    * delay a failover too long.
    */
-  synchronized boolean shouldStartWriteEarly() {
+  synchronized boolean isBacklogLargeEnoughForEarlyWrite() {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
   }
 
@@ -182,26 +182,27 @@ final class SinkBacklog {
   /**
    * Returns the failover readiness that results from the unwritten records.
    *
-   * @param total the number of replicated records that belong in the sink
-   * @param left the records that the running write has yet to send, if the sink reports that
+   * @param totalRecords the number of replicated records that belong in the sink
+   * @param unsentRecords the records that the running write has yet to send, if the sink reports
+   *     that
    */
-  synchronized Readiness readiness(long total, OptionalLong left, long nowNanos) {
+  synchronized Readiness readiness(long totalRecords, OptionalLong unsentRecords, long nowNanos) {
     boolean refilling = refills < losses;
     CountersAtWriteStart write = running;
     if (write != null
         && writtenNanos == null
-        && left.orElse(1) == 0
+        && unsentRecords.orElse(1) == 0
         && nowNanos - write.startNanos() > 0) {
       writtenNanos = nowNanos;
     }
     long records =
         Math.min(
-            total,
-            write != null && left.isPresent()
-                ? left.getAsLong() + changes - write.changes()
-                : refilling ? total : changes - written);
+            totalRecords,
+            write != null && unsentRecords.isPresent()
+                ? unsentRecords.getAsLong() + changes - write.recordChangeCount()
+                : refilling ? totalRecords : changes - written);
     Duration estimate = estimateWriteTime(records);
-    if (refilling && total > 0) {
+    if (refilling && totalRecords > 0) {
       return Readiness.catchingUp("the initial standby sync is in progress", records, estimate);
     }
     if (estimate.compareTo(Readiness.MAX_DELAY) <= 0) {

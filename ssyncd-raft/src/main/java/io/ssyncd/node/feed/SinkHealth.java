@@ -104,11 +104,12 @@ public final class SinkHealth {
    * @param fullWrite whether the write covered all tables; if not, the other tables keep their
    *     earlier reports
    */
-  synchronized void onWriteCompleted(Object writeToken, List<ScopeReport> now, boolean fullWrite) {
+  synchronized void onWriteCompleted(
+      Object writeToken, List<ScopeReport> newReports, boolean fullWrite) {
     if (!fullWrite && state != SinkState.PARTIAL && state != SinkState.VERIFIED) {
       return;
     }
-    reports = fullWrite ? now : mergeWithEarlierReports(now);
+    reports = fullWrite ? newReports : mergeWithEarlierReports(newReports);
     lastWrite = Instant.now();
     lastError = null;
     writes++;
@@ -159,10 +160,10 @@ public final class SinkHealth {
     return !error.equals(lastError);
   }
 
-  private List<ScopeReport> mergeWithEarlierReports(List<ScopeReport> now) {
+  private List<ScopeReport> mergeWithEarlierReports(List<ScopeReport> newReports) {
     SortedMap<Scope, ScopeReport> all = new TreeMap<>();
     reports.forEach(each -> all.put(each.scope(), each));
-    now.forEach(each -> all.put(each.scope(), each));
+    newReports.forEach(each -> all.put(each.scope(), each));
     return List.copyOf(all.values());
   }
 

@@ -85,8 +85,8 @@ public final class SourceStandbyController {
    * Sets the queue through which this member forwards local records to the leader. Without a queue,
    * the source runs only while this member replicates as the leader, as in ssyncd 1.0.0.
    */
-  public void setForwardingQueue(ForwardingQueue to) {
-    queue = to;
+  public void setForwardingQueue(ForwardingQueue newQueue) {
+    queue = newQueue;
   }
 
   /** Starts or stops standby mode; to be called several times a second. */
@@ -162,9 +162,9 @@ public final class SourceStandbyController {
     }
   }
 
-  private void startStandbyMode(ForwardingQueue to) {
+  private void startStandbyMode(ForwardingQueue forwardingQueue) {
     switchMode(SourceMode.STANDBY);
-    local.invokeEndpoint(end -> end.source().startStandby(to, sinceMs));
+    local.invokeEndpoint(end -> end.source().startStandby(forwardingQueue, sinceMs));
   }
 
   private void switchMode(SourceMode next) {

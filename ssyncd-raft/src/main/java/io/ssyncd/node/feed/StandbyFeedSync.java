@@ -132,13 +132,14 @@ final class StandbyFeedSync {
     fullSyncNeeded |=
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
     boolean due =
-        nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().shouldStartWriteEarly());
+        nowNanos - dueNanos >= 0
+            || (mayWriteEarly && local.backlog().isBacklogLargeEnoughForEarlyWrite());
     return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
   }
 
   /** Starts a write of the pending changes and resets the set of pending changes. */
   CancellableTask<List<ScopeReport>> startWrite(
-      TableView table, WriteOrder.Fence fence, boolean serving) {
+      TableView table, WriteOrder.Fence fence, boolean proxyMayHaveClients) {
     Set<Scope> scopes;
     synchronized (this) {
       scopes = fullSyncNeeded ? Set.of() : Set.copyOf(dirtyScopes);
@@ -148,7 +149,7 @@ final class StandbyFeedSync {
     }
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
-        serving
+        proxyMayHaveClients
             ? WriteOrder.ofServing(table, scopes, fence)
             : WriteOrder.ofStandbySync(table, scopes, fence);
     CancellableTask<List<ScopeReport>> now =
@@ -192,13 +193,13 @@ final class StandbyFeedSync {
   }
 
   /** Updates the count of client events and returns whether it changed within the given window. */
-  boolean hasRecentTraffic(long seen, long nowNanos, Duration window) {
-    if (trafficNanos == null || seen != traffic) {
+  boolean hasRecentTraffic(long clientEventCount, long nowNanos, Duration window) {
+    if (trafficNanos == null || clientEventCount != traffic) {
       // On the first call, only store the event count as a baseline. Events counted so far occurred
       // before this member became a follower, and so are not recent traffic.
       boolean first = trafficNanos == null;
       trafficNanos = first ? nowNanos - window.toNanos() : nowNanos;
-      traffic = seen;
+      traffic = clientEventCount;
     }
     return nowNanos - trafficNanos < window.toNanos();
   }

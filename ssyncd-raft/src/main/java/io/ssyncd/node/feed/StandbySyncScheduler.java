@@ -155,7 +155,7 @@ public final class StandbySyncScheduler implements TableListener {
         // (not-kept-current) already reports the pause.
         local.health().resetIfInState(SinkState.FAILED);
       }
-      feed.onEmptied(local.sink().pollEmptiedScopes(), now);
+      feed.onEmptied(local.sink().pollScopesFlushedByOtherPrograms(), now);
       if (why == null && feed.isDue(now) && budget.mayStartNextTask(now)) {
         startStandbySyncWrite(feed, serving != null);
       }
@@ -201,9 +201,10 @@ public final class StandbySyncScheduler implements TableListener {
         : null;
   }
 
-  private void startStandbySyncWrite(StandbyFeedSync feed, boolean serving) {
+  private void startStandbySyncWrite(StandbyFeedSync feed, boolean proxyMayHaveClients) {
     CancellableTask<List<ScopeReport>> write =
-        feed.startWrite(table, new StandbySyncFence(feed, serving), serving);
+        feed.startWrite(
+            table, new StandbySyncFence(feed, proxyMayHaveClients), proxyMayHaveClients);
     if (!following) {
       // This member stopped being a follower while the write was being started. The thread that
       // handled the role change could not see the write yet, so cancel it here.

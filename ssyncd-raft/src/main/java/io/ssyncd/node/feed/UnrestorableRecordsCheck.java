@@ -103,9 +103,9 @@ public final class UnrestorableRecordsCheck {
     return subjects;
   }
 
-  private String describeRecordCountAndReason(Map.Entry<Feed, Integer> left) {
-    int count = left.getValue();
-    Feed feed = left.getKey();
+  private String describeRecordCountAndReason(Map.Entry<Feed, Integer> unrestorableCountOfFeed) {
+    int count = unrestorableCountOfFeed.getValue();
+    Feed feed = unrestorableCountOfFeed.getKey();
     String name = feed.kind().isProxy() ? feed.toString() : feed.kind().word();
     return count
         + (count == 1 ? " record of " : " records of ")

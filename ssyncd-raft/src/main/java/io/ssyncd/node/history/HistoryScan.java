@@ -80,11 +80,11 @@ final class HistoryScan {
     if (entry instanceof Entry.Batch batch) {
       processBatch(index, atMs, batch);
     } else if (entry instanceof Entry.Open open) {
-      if (replayFilter.accept(open.request())) {
+      if (replayFilter.acceptIfNewRequestId(open.request())) {
         replayFilter.startEpoch(index, open.ingester());
       }
     } else if (entry instanceof Entry.Command command) {
-      if (replayFilter.accept(command.request())
+      if (replayFilter.acceptIfNewRequestId(command.request())
           && command.operation() instanceof Entry.Operation.Clear clear) {
         processClear(index, atMs, clear.kind(), clear.scope());
       }
@@ -100,10 +100,10 @@ final class HistoryScan {
   }
 
   private void processBatch(long index, long atMs, Entry.Batch batch) {
-    if (replayFilter.discardAssumedEpochIfStale(batch)) {
+    if (replayFilter.discardInferredEpochIfStale(batch)) {
       resetHistories();
     }
-    if (!replayFilter.accept(batch)) {
+    if (!replayFilter.acceptIfNextInSequence(batch)) {
       return;
     }
     for (Mutation mutation : batch.mutations()) {

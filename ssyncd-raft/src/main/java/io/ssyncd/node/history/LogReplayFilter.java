@@ -33,7 +33,7 @@ final class LogReplayFilter {
    * Returns whether the state machine applied this batch, which requires that it is the current
    * leader's next batch in sequence. If so, advances the expected sequence number.
    */
-  boolean accept(Entry.Batch batch) {
+  boolean acceptIfNextInSequence(Entry.Batch batch) {
     if (!epochAssumed && epoch == 0) {
       return adoptEpochOfFirstBatch(batch);
     }
@@ -55,7 +55,7 @@ final class LogReplayFilter {
    *
    * @return true if the guess was wrong and has been discarded
    */
-  boolean discardAssumedEpochIfStale(Entry.Batch batch) {
+  boolean discardInferredEpochIfStale(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;
@@ -73,7 +73,7 @@ final class LogReplayFilter {
   }
 
   /** Records a request ID and returns whether this is its first occurrence. */
-  boolean accept(UUID request) {
+  boolean acceptIfNewRequestId(UUID request) {
     if (!requests.add(request)) {
       return false;
     }
@@ -87,10 +87,10 @@ final class LogReplayFilter {
    * Starts a new epoch (leadership period), in which batch sequence numbers start again. Called
    * when a leader's first log entry (OPEN) takes effect, and at the end of a snapshot restore.
    */
-  void startEpoch(long index, @Nullable String by) {
+  void startEpoch(long index, @Nullable String leaderName) {
     epoch = index;
     sequence = 0;
-    ingester = by;
+    ingester = leaderName;
     epochAssumed = false;
   }
 }

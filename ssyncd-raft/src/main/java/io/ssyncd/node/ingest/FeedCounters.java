@@ -35,8 +35,8 @@ public final class FeedCounters {
     refused.incrementAndGet();
   }
 
-  void setQueueDepth(int waiting) {
-    depth = waiting;
+  void setQueueDepth(int queuedChangeCount) {
+    depth = queuedChangeCount;
   }
 
   public int queueDepth() {
@@ -56,7 +56,7 @@ public final class FeedCounters {
   }
 
   /** Returns whether a change was dropped as too large within the given time. */
-  public boolean hadOversizedChangeWithin(Duration time, long nowNanos) {
+  public boolean hasDroppedOversizedChangeWithin(Duration time, long nowNanos) {
     return oversized.get() > 0 && nowNanos - lastOversizedNanos < time.toNanos();
   }
 

@@ -175,15 +175,17 @@ public final class FeedIntake implements Intake {
    * Moves queued changes into a batch until the batch is full, and drops those that exceed a record
    * limit.
    *
-   * @param readable tests whether every member supports a record kind; other kinds stay queued
+   * @param isSupportedByAllMembers tests whether every member supports a record kind; other kinds
+   *     stay queued
    * @return whether any change was moved
    */
-  boolean drainInto(BatchBuilder batch, TableLimits limits, Predicate<Kind> readable) {
+  boolean drainInto(
+      BatchBuilder batch, TableLimits limits, Predicate<Kind> isSupportedByAllMembers) {
     synchronized (pending) {
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
-        if (!readable.test(kindOf(mutation))) {
+        if (!isSupportedByAllMembers.test(kindOf(mutation))) {
           // Some member does not support this record kind. Skip the remaining changes too, because
           // all changes in this queue have the same kind.
           break;

@@ -80,14 +80,18 @@ public final class IngestBatcher {
   private final List<DrainRequest> drains = new ArrayList<>();
 
   private record InFlightBatch(
-      long sequence, byte[] bytes, int mutations, Set<FeedIntake> from, boolean retried) {
+      long sequence,
+      byte[] bytes,
+      int mutationCount,
+      Set<FeedIntake> sourceQueues,
+      boolean retried) {
     static InFlightBatch firstAttempt(
-        long sequence, byte[] bytes, int mutations, Set<FeedIntake> from) {
-      return new InFlightBatch(sequence, bytes, mutations, from, /* retried= */ false);
+        long sequence, byte[] bytes, int mutationCount, Set<FeedIntake> sourceQueues) {
+      return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, /* retried= */ false);
     }
 
     InFlightBatch asRetry() {
-      return new InFlightBatch(sequence, bytes, mutations, from, true);
+      return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, true);
     }
   }
 
@@ -275,36 +279,36 @@ public final class IngestBatcher {
     return from;
   }
 
-  private void propose(InFlightBatch now) {
+  private void propose(InFlightBatch inFlightBatch) {
     if (ended) {
       return;
     }
     var unused =
         proposer
-            .proposeOnce(now.bytes())
+            .proposeOnce(inFlightBatch.bytes())
             .whenComplete(
                 (committed, error) ->
-                    thread.execute(() -> onProposalResult(now, committed, error)));
+                    thread.execute(() -> onProposalResult(inFlightBatch, committed, error)));
   }
 
   private void onProposalResult(
-      InFlightBatch now, @Nullable Committed committed, @Nullable Throwable error) {
-    if (ended || currentBatch == null || currentBatch.sequence() != now.sequence()) {
+      InFlightBatch inFlightBatch, @Nullable Committed committed, @Nullable Throwable error) {
+    if (ended || currentBatch == null || currentBatch.sequence() != inFlightBatch.sequence()) {
       return;
     }
     if (committed == null) {
-      onProposalFailed(now, FailureCause.unwrap(error));
+      onProposalFailed(inFlightBatch, FailureCause.unwrap(error));
       return;
     }
     switch (committed.outcome()) {
-      case APPLIED -> onBatchCommitted(now, Outcome.APPLIED);
+      case APPLIED -> onBatchCommitted(inFlightBatch, Outcome.APPLIED);
       case DUPLICATE -> {
-        if (now.retried()) {
-          onBatchCommitted(now, Outcome.DUPLICATE);
+        if (inFlightBatch.retried()) {
+          onBatchCommitted(inFlightBatch, Outcome.DUPLICATE);
         } else {
           stopAndReportFailure(
               "batch "
-                  + now.sequence()
+                  + inFlightBatch.sequence()
                   + " of this leader's changes (epoch "
                   + leaderTerm.epoch()
                   + ") had already been committed by another member");
@@ -318,37 +322,38 @@ public final class IngestBatcher {
       case GAP ->
           stopAndReportFailure(
               "batch "
-                  + now.sequence()
+                  + inFlightBatch.sequence()
                   + " of this leader's changes (epoch "
                   + leaderTerm.epoch()
                   + ") was committed out of sequence");
       default ->
-          stopAndReportFailure("batch " + now.sequence() + " could not be decoded, which is a bug");
+          stopAndReportFailure(
+              "batch " + inFlightBatch.sequence() + " could not be decoded, which is a bug");
     }
   }
 
-  private void onProposalFailed(InFlightBatch now, Throwable error) {
+  private void onProposalFailed(InFlightBatch failedBatch, Throwable error) {
     if (error instanceof LogUnavailableException || error instanceof RejectedExecutionException) {
       counters.countRetry();
-      log.debug("Retrying batch {} of changes: {}", now.sequence(), error.getMessage());
-      InFlightBatch again = now.asRetry();
+      log.debug("Retrying batch {} of changes: {}", failedBatch.sequence(), error.getMessage());
+      InFlightBatch again = failedBatch.asRetry();
       currentBatch = again;
       NodeLoop.Timer unused = thread.schedule(backoff.nextDelay(), () -> propose(again));
     } else {
       log.error(
           "Batch {} of changes ({} bytes) could not be committed to the Raft log.",
-          now.sequence(),
-          now.bytes().length,
+          failedBatch.sequence(),
+          failedBatch.bytes().length,
           error);
-      stopAndReportFailure("batch " + now.sequence() + " could not be committed: " + error);
+      stopAndReportFailure("batch " + failedBatch.sequence() + " could not be committed: " + error);
     }
   }
 
-  private void onBatchCommitted(InFlightBatch now, Outcome outcome) {
+  private void onBatchCommitted(InFlightBatch committedBatch, Outcome outcome) {
     backoff.reset();
-    counters.countCommittedBatch(now.mutations(), outcome == Outcome.DUPLICATE);
-    now.from().forEach(FeedIntake::onBatchCommitted);
-    sequence = now.sequence();
+    counters.countCommittedBatch(committedBatch.mutationCount(), outcome == Outcome.DUPLICATE);
+    committedBatch.sourceQueues().forEach(FeedIntake::onBatchCommitted);
+    sequence = committedBatch.sequence();
     currentBatch = null;
     batchInFlight = false;
     proposeNextBatch();
@@ -381,7 +386,7 @@ public final class IngestBatcher {
           boolean idle =
               ended
                   || drain.intake().isEmpty()
-                      && (now == null || !now.from().contains(drain.intake()));
+                      && (now == null || !now.sourceQueues().contains(drain.intake()));
           return idle && drain.done().complete(null);
         });
   }

@@ -12,9 +12,9 @@ public final class IngestCounters {
   private final AtomicLong repeated = new AtomicLong();
   private final AtomicLong duplicates = new AtomicLong();
 
-  void countCommittedBatch(int count, boolean duplicate) {
+  void countCommittedBatch(int changeCount, boolean duplicate) {
     batches.incrementAndGet();
-    mutations.addAndGet(count);
+    mutations.addAndGet(changeCount);
     if (duplicate) {
       duplicates.incrementAndGet();
     }

@@ -8,7 +8,7 @@ import io.ssyncd.node.TransferCheck.Verdict;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.SuccessorSelector;
-import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -61,7 +61,7 @@ public record HandoverPrecheck(
         target.get().holdsVip() || (self.equals(name) && hasClients.getAsBoolean());
     // Refuse a target that is less ready than the leader. Make an exception if the target already
     // receives the client traffic and the VIP is not configured to follow the leader.
-    if (Ranking.isTargetWorseThanLeader(targetReadiness, leaderReadiness)
+    if (MemberReadinessRanking.isTargetWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
       return new TransferCheck(
           name,
@@ -75,7 +75,9 @@ public record HandoverPrecheck(
     }
     // Hand over without waiting for the target to catch up if clients already use the target, or if
     // the target can serve clients that the leader cannot.
-    boolean urgent = targetHasClients || Ranking.hasFewerOutages(targetReadiness, leaderReadiness);
+    boolean urgent =
+        targetHasClients
+            || MemberReadinessRanking.hasFewerOutages(targetReadiness, leaderReadiness);
     boolean catchingUp =
         targetReadiness.problems().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
@@ -99,7 +101,7 @@ public record HandoverPrecheck(
   private MemberReadiness readinessAsHandoverTarget(MemberInfo known) {
     MemberReadiness readiness =
         members
-            .readiness(own.get())
+            .readinessByMember(own.get())
             .getOrDefault(known.name(), known.readiness())
             .without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());

@@ -32,11 +32,11 @@ final class IngestGate {
   /**
    * Updates the quorum and VIP conditions.
    *
-   * @param here whether the VIP is on this host
+   * @param holdsVip whether the VIP is on this host
    */
-  void update(LogStatus status, boolean here) {
+  void update(LogStatus status, boolean holdsVip) {
     quorum = status.quorum();
-    vipHere = here;
+    vipHere = holdsVip;
   }
 
   /** Blocks ingest permanently. Called at shutdown. */
@@ -53,11 +53,11 @@ final class IngestGate {
    * addition, all replicated records must be restored on this host, or the promotion deadline must
    * have passed.
    *
-   * @param verified whether the replicated records have been restored to all local proxies and
-   *     kernel tables
+   * @param allRecordsRestored whether the replicated records have been restored to all local
+   *     proxies and kernel tables
    */
-  boolean mayIngest(LeaderTerm leaderTerm, boolean verified) {
-    return quorum && vipHere && !closed && (verified || isPastDeadline(leaderTerm));
+  boolean mayIngest(LeaderTerm leaderTerm, boolean allRecordsRestored) {
+    return quorum && vipHere && !closed && (allRecordsRestored || isPastDeadline(leaderTerm));
   }
 
   private boolean isPastDeadline(LeaderTerm leaderTerm) {

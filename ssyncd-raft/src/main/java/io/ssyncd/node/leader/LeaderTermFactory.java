@@ -13,9 +13,9 @@ import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.FeedCounters;
 import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.IngestCounters;
-import io.ssyncd.node.ingest.MergeIntake;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.service.ClusterServices;
@@ -111,7 +111,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
-        new MergeIntake(table, LocalTimeTableView.createForLeader(table), feeds, ingest),
+        new ForwardedRecordMerger(table, LocalTimeTableView.createForLeader(table), feeds, ingest),
         loop,
         local ->
             new LeaderFeed(
@@ -132,7 +132,7 @@ public final class LeaderTermFactory implements PromotionDelegate {
   }
 
   private static void resyncIfLeading(Promotion promotion, FeedIntake intake) {
-    LeaderFeeds leading = promotion.feeds();
+    LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
     if (leading != null) {
       leading.resyncSourceOfQueue(intake);
     }

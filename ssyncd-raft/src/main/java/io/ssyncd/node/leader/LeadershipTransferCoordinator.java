@@ -16,7 +16,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.readiness.HandoverPolicy;
-import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
 import io.ssyncd.node.service.ClusterServices;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
@@ -144,11 +144,11 @@ public final class LeadershipTransferCoordinator {
           members.find(best.get()).map(ClusterMemberView.MemberInfo::readiness).orElse(own);
       if (vipFollowsLeader
           && raft.status().role() == Role.LEADER
-          && Ranking.hasFewerOutages(own, its)) {
+          && MemberReadinessRanking.hasFewerOutages(own, its)) {
         return failWithLogUnavailable(
             best.get() + " cannot serve clients (" + its.describe() + ")");
       }
-      return services.transfer(raft, best.get());
+      return services.transferLeadershipWithServiceHooks(raft, best.get());
     }
     Optional<LogMember> successor =
         raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
@@ -166,7 +166,7 @@ public final class LeadershipTransferCoordinator {
                   + " is in maintenance mode. Run ssyncdctl maintenance off on that member"
                   + " first."));
     }
-    return services.transfer(raft, member);
+    return services.transferLeadershipWithServiceHooks(raft, member);
   }
 
   private static CompletableFuture<Void> failWithLogUnavailable(String why) {
@@ -179,7 +179,7 @@ public final class LeadershipTransferCoordinator {
    *
    * @param leads whether this member is currently the leader
    */
-  public void handOverIfIneligible(boolean leads) {
+  public void handOverBecauseIneligibleToLead(boolean leads) {
     if (!leads) {
       warning = null;
     } else {
@@ -216,14 +216,14 @@ public final class LeadershipTransferCoordinator {
    * @param leadsWithoutVip whether this member is the leader and has finished restoring the records
    *     to Pound and the kernel, but does not hold the VIP
    */
-  public void handOverToVipHolder(boolean leadsWithoutVip, MemberReadiness readiness) {
+  public void handOverToVipHolder(boolean leadsWithoutVip, MemberReadiness ownReadiness) {
     if (!leadsWithoutVip) {
       vipHolder = null;
       warning = null;
       return;
     }
     long now = System.nanoTime();
-    String holder = successors.findEligibleVipHolder(readiness).orElse(null);
+    String holder = successors.findEligibleVipHolder(ownReadiness).orElse(null);
     if (holder == null || !holder.equals(vipHolder)) {
       vipHolder = holder;
       vipHolderSinceNanos = now;
@@ -250,7 +250,7 @@ public final class LeadershipTransferCoordinator {
   public void handOverIfNotReady(boolean leads, MemberReadiness readiness) {
     long now = System.nanoTime();
     own = readiness;
-    policy.observe(readiness, leads, now);
+    policy.recordOwnReadinessAndRole(readiness, leads, now);
     if (readiness.problems().isEmpty()) {
       otherMemberServesMore = false;
       betterLeader = null;
@@ -258,7 +258,10 @@ public final class LeadershipTransferCoordinator {
       return;
     }
     LogStatus status = raft.status();
-    betterLeader = successors.findBestSuccessorMatching(policy::wouldYieldTo, status).orElse(null);
+    betterLeader =
+        successors
+            .findBestSuccessorMatching(policy::wouldEventuallyHandOverTo, status)
+            .orElse(null);
     otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
             && successors.hasSuccessorWithAcceptableReadiness(policy::couldServeMoreClients);
@@ -283,7 +286,7 @@ public final class LeadershipTransferCoordinator {
    * Records this member's readiness without starting a leadership transfer, even if this member is
    * the leader.
    */
-  public void recordReadinessWithoutHandover(MemberReadiness readiness) {
+  public void updateReadinessWithoutTransferringLeadership(MemberReadiness readiness) {
     handOverIfNotReady(/* leads= */ false, readiness);
   }
 
@@ -311,20 +314,21 @@ public final class LeadershipTransferCoordinator {
    * Requests a leadership transfer to this member, unless a transfer is running or the delay after
    * the last attempt has not passed. Failed requests back off exponentially.
    */
-  void requestLeadership(String self, String why, Duration pause) {
+  void requestLeadership(String self, String why, Duration minDelayBeforeNextTransfer) {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
       log.info("Requesting leadership because {}.", why);
-      startTransfer(self, pause, retryBackoff.nextDelay());
+      startTransfer(self, minDelayBeforeNextTransfer, retryBackoff.nextDelay());
     }
   }
 
-  private void startTransfer(String successor, Duration pause) {
-    startTransfer(successor, pause, pause);
+  private void startTransfer(String successor, Duration minDelayBeforeNextTransfer) {
+    startTransfer(successor, minDelayBeforeNextTransfer, minDelayBeforeNextTransfer);
   }
 
-  private void startTransfer(String successor, Duration pause, Duration pauseAfterFailure) {
+  private void startTransfer(
+      String successor, Duration minDelayBeforeNextTransfer, Duration retryDelayAfterFailure) {
     transferInProgress = true;
-    notBefore = System.nanoTime() + pause.toNanos();
+    notBefore = System.nanoTime() + minDelayBeforeNextTransfer.toNanos();
     log.info("Handing leadership over to {}.", successor);
     var unused =
         raft.transfer(successor)
@@ -336,7 +340,7 @@ public final class LeadershipTransferCoordinator {
                           if (error == null) {
                             retryBackoff.reset();
                           } else {
-                            notBefore = System.nanoTime() + pauseAfterFailure.toNanos();
+                            notBefore = System.nanoTime() + retryDelayAfterFailure.toNanos();
                             log.warn(
                                 "The leadership transfer to {} failed: {}",
                                 successor,

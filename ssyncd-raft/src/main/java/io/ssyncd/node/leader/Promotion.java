@@ -41,7 +41,8 @@ import org.slf4j.LoggerFactory;
  *       instead.
  * </ul>
  *
- * <p>Confined to the node thread, except for {@link #abortWritesIfDeposed} and {@link #view}.
+ * <p>Confined to the node thread, except for {@link #abortWritesIfDeposed} and {@link
+ * #stateSnapshot}.
  */
 public final class Promotion {
   private static final Logger log = LoggerFactory.getLogger(Promotion.class);
@@ -96,15 +97,15 @@ public final class Promotion {
     this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
   }
 
-  public PromotionState.View view() {
-    return state.view();
+  public PromotionState.PromotionSnapshot stateSnapshot() {
+    return state.snapshot();
   }
 
   /**
    * Returns the object that replicates this host's farms and kernel tables in the current leader
    * term. Returns null if the promotion state is not WRITING, VERIFIED or INGESTING.
    */
-  public @Nullable LeaderFeeds feeds() {
+  public @Nullable LeaderFeeds sourcesAndSinksOfCurrentTerm() {
     return feeds;
   }
 
@@ -135,8 +136,8 @@ public final class Promotion {
     term = inTerm;
     if (newlyElected && !gate.isClosed()) {
       startPromotion();
-    } else if (!now && view().leads()) {
-      publishState(isElectedWithoutPromotion() ? NodeState.FOLLOWER : state.currentState());
+    } else if (!now && stateSnapshot().leads()) {
+      publishState(wasPromotionSkippedAfterElection() ? NodeState.FOLLOWER : state.currentState());
       finishSteppingDown();
     }
   }
@@ -145,7 +146,7 @@ public final class Promotion {
    * Returns whether this member was elected but skipped the promotion, because it is a witness or
    * was in maintenance mode.
    */
-  private boolean isElectedWithoutPromotion() {
+  private boolean wasPromotionSkippedAfterElection() {
     return leaderTerm == null && state.currentState() == NodeState.ELECTED;
   }
 
@@ -170,27 +171,31 @@ public final class Promotion {
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.openRequestId()));
     var unused =
         proposer
-            .proposeWhile(
-                () -> isAwaitingOpenEntry(now), "The first log entry of term " + now.term(), open)
+            .proposeAndRetryWhile(
+                () -> isWaitingForFirstEntryOfTerm(now),
+                "The first log entry of term " + now.term(),
+                open)
             .whenComplete(
-                (done, error) -> loop.execute(() -> onOpenEntryProposalCompleted(now, error)));
+                (done, error) ->
+                    loop.execute(() -> onFirstEntryOfTermProposalCompleted(now, error)));
   }
 
-  private void onOpenEntryProposalCompleted(LeaderTerm candidateTerm, @Nullable Throwable error) {
+  private void onFirstEntryOfTermProposalCompleted(
+      LeaderTerm proposingTerm, @Nullable Throwable error) {
     if (error == null) {
-      checkIfEpochStartedOrSuperseded();
-    } else if (isAwaitingOpenEntry(candidateTerm)) {
+      continuePromotionOrRestartIfSuperseded();
+    } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {
       log.error(
           "Internal error: the first log entry of term {} could not be committed.",
-          candidateTerm.term(),
+          proposingTerm.term(),
           error);
       restartPromotion("the first log entry of the term could not be committed");
     }
   }
 
-  private boolean isAwaitingOpenEntry(LeaderTerm candidateTerm) {
-    return candidateTerm == leaderTerm
-        && !candidateTerm.hasEnded()
+  private boolean isWaitingForFirstEntryOfTerm(LeaderTerm proposingTerm) {
+    return proposingTerm == leaderTerm
+        && !proposingTerm.hasEnded()
         && state.currentState() == NodeState.ELECTED;
   }
 
@@ -199,23 +204,26 @@ public final class Promotion {
    * promotion if a different OPEN entry or a snapshot restore has superseded that entry. Called
    * whenever an OPEN entry, an operator command or a snapshot is applied.
    */
-  public void checkIfEpochStartedOrSuperseded() {
+  public void continuePromotionOrRestartIfSuperseded() {
     LeaderTerm now = leaderTerm;
     if (now == null || now.hasEnded()) {
       return;
     }
-    if (isAwaitingOpenEntry(now)) {
+    if (isWaitingForFirstEntryOfTerm(now)) {
       OptionalLong index = table.appliedAt(now.openRequestId());
       if (index.isPresent()) {
         if (isCurrentEpoch(index.getAsLong())) {
           startEpoch(now, index.getAsLong());
         } else {
-          restartPromotion(describeSupersedingEvent() + " superseded this member's promotion");
+          restartPromotion(
+              describeEventThatSupersededPromotion() + " superseded this member's promotion");
         }
       }
     } else if (now.epoch() != 0 && !isCurrentEpoch(now.epoch())) {
       restartPromotion(
-          describeSupersedingEvent() + " superseded this member's epoch " + now.epoch());
+          describeEventThatSupersededPromotion()
+              + " superseded this member's epoch "
+              + now.epoch());
     }
   }
 
@@ -228,16 +236,17 @@ public final class Promotion {
   }
 
   /** Describes the event that ended this leader's epoch, for log messages. */
-  private String describeSupersedingEvent() {
+  private String describeEventThatSupersededPromotion() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
 
-  private void startEpoch(LeaderTerm now, long index) {
-    now.setEpoch(index);
+  private void startEpoch(LeaderTerm activeTerm, long firstEntryIndex) {
+    activeTerm.setEpoch(firstEntryIndex);
     transitionTo(
-        NodeState.CAUGHT_UP, "This member has applied the Raft log up to entry " + index + ".");
-    feeds = delegate.createFeeds(now, this);
+        NodeState.CAUGHT_UP,
+        "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
+    feeds = delegate.createFeeds(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
@@ -339,16 +348,19 @@ public final class Promotion {
   /**
    * Re-evaluates the quorum, the VIP and the deadline. Call periodically.
    *
-   * @param here whether the VIP is on this host
+   * @param vipMayBeOnThisHost whether the VIP is on this host
    */
-  public void tick(LogStatus status, boolean here) {
-    if (leads && isElectedWithoutPromotion() && !mustNotLead.getAsBoolean() && !gate.isClosed()) {
+  public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
+    if (leads
+        && wasPromotionSkippedAfterElection()
+        && !mustNotLead.getAsBoolean()
+        && !gate.isClosed()) {
       // This member won the election while in maintenance mode and skipped the promotion.
       // Maintenance mode ended before another member took over, so start the promotion now.
       publishState(NodeState.FOLLOWER);
       startPromotion();
     }
-    gate.update(status, here);
+    gate.update(status, vipMayBeOnThisHost);
     startDueWritesAndUpdateState();
   }
 
@@ -360,7 +372,7 @@ public final class Promotion {
       return;
     }
     sinks.startDueWrites();
-    if (!verified && areServicesReady(now) && sinks.areAllSinksWritten()) {
+    if (!verified && startServicesOnceAndCheckReady(now) && sinks.areAllSinksWritten()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
       if (state.currentState() == NodeState.WRITING) {
@@ -386,12 +398,12 @@ public final class Promotion {
     }
   }
 
-  private static String describePromotionOutcome(long notRestored) {
-    return notRestored == 0
+  private static String describePromotionOutcome(long unrestoredRecordCount) {
+    return unrestoredRecordCount == 0
         ? "The promotion is complete."
         : "The promotion has ended, but "
-            + notRestored
-            + (notRestored == 1 ? " record" : " records")
+            + unrestoredRecordCount
+            + (unrestoredRecordCount == 1 ? " record" : " records")
             + " could not be restored on this host.";
   }
 
@@ -400,10 +412,10 @@ public final class Promotion {
    * on this leader. The first call starts them. They start without waiting for the writes to Pound
    * and the kernel, so that an unreachable Pound cannot block them.
    */
-  private boolean areServicesReady(LeaderTerm now) {
+  private boolean startServicesOnceAndCheckReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
-      begun = delegate.startServices(now);
+      begun = delegate.startServices(activeTerm);
       services = begun;
       var unused =
           begun.whenComplete((done, error) -> loop.execute(this::startDueWritesAndUpdateState));

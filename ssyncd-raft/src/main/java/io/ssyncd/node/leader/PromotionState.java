@@ -16,7 +16,7 @@ public final class PromotionState {
   private static final Logger log = LoggerFactory.getLogger(PromotionState.class);
 
   private final Runnable onChange;
-  private volatile View view = View.initial();
+  private volatile PromotionSnapshot view = PromotionSnapshot.initial();
 
   /**
    * An immutable snapshot of the promotion state.
@@ -25,21 +25,26 @@ public final class PromotionState {
    * @param since when that state was entered
    * @param leads whether this member is the Raft leader
    * @param electedNanos the {@link System#nanoTime} of the election
-   * @param verified whether the records were restored to all proxies and kernel tables in this
-   *     term; stays true until the term ends
+   * @param allRecordsRestored whether the records were restored to all proxies and kernel tables in
+   *     this term; stays true until the term ends
    * @param epoch the log index of this leader's first entry (OPEN); 0 until that entry is applied
    */
-  public record View(
+  public record PromotionSnapshot(
       NodeState state,
       Instant since,
       boolean leads,
       long electedNanos,
-      boolean verified,
+      boolean allRecordsRestored,
       long epoch) {
     /** Returns the state of a member that has just started as a follower. */
-    static View initial() {
-      return new View(
-          NodeState.FOLLOWER, Instant.now(), /* leads= */ false, 0, /* verified= */ false, 0);
+    static PromotionSnapshot initial() {
+      return new PromotionSnapshot(
+          NodeState.FOLLOWER,
+          Instant.now(),
+          /* leads= */ false,
+          0,
+          /* allRecordsRestored= */ false,
+          0);
     }
   }
 
@@ -51,7 +56,7 @@ public final class PromotionState {
     this.onChange = onChange;
   }
 
-  View view() {
+  PromotionSnapshot snapshot() {
     return view;
   }
 
@@ -82,7 +87,7 @@ public final class PromotionState {
   void publish(NodeState next, LeadershipInfo leadership) {
     LeaderTerm leaderTerm = leadership.leaderTerm();
     view =
-        new View(
+        new PromotionSnapshot(
             next,
             next == currentState() ? view.since() : Instant.now(),
             leadership.leads(),

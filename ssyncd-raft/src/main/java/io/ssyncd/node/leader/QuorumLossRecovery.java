@@ -170,16 +170,16 @@ public final class QuorumLossRecovery {
    *
    * @param leaderIsBetterPrepared whether another member leads and would lose fewer sessions than
    *     this one
-   * @param replicaWritten whether the local replica has been written to Pound and the kernel
-   * @param committed supplies a future that completes when all local changes queued so far are
-   *     committed
+   * @param localReplicaRestored whether the local replica has been written to Pound and the kernel
+   * @param whenLocalChangesCommitted supplies a future that completes when all local changes queued
+   *     so far are committed
    */
   public void tick(
       LogStatus status,
-      PromotionState.View view,
+      PromotionState.PromotionSnapshot view,
       boolean leaderIsBetterPrepared,
-      boolean replicaWritten,
-      Supplier<CompletableFuture<Void>> committed) {
+      boolean localReplicaRestored,
+      Supplier<CompletableFuture<Void>> whenLocalChangesCommitted) {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
@@ -194,14 +194,14 @@ public final class QuorumLossRecovery {
     if (!status.quorum()) {
       quorumRestoredNanos = null;
       resetWaitForLocalSessionCommit();
-      handleNoQuorum(replicaWritten, now);
+      handleNoQuorum(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
       tries = 0;
       retry.reset();
       if (servedWithoutQuorum) {
         quorumRestoredNanos = quorumRestoredNanos == null ? Long.valueOf(now) : quorumRestoredNanos;
-        if (areLocalSessionsCommitted(view, committed, now)) {
+        if (areLocalSessionsCommitted(view, whenLocalChangesCommitted, now)) {
           finishRecovery("this member is the leader, and its local sessions are now replicated");
         } else {
           handleQuorumRestored(status, view.state(), now - quorumRestoredNanos);
@@ -221,21 +221,22 @@ public final class QuorumLossRecovery {
         && members.state(leader) == NodeState.INGESTING;
   }
 
-  private void handleNoQuorum(boolean replicaWritten, long now) {
-    quorumLostNanos = quorumLostNanos == null ? Long.valueOf(now) : quorumLostNanos;
+  private void handleNoQuorum(boolean localReplicaRestored, long nowNanos) {
+    quorumLostNanos = quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
     if (!vip.get().holdsVip()) {
       return;
     }
-    if (!replicaWritten) {
-      if (now - quorumLostNanos >= deadline.toNanos() && mayStartWrite(now)) {
+    if (!localReplicaRestored) {
+      if (nowNanos - quorumLostNanos >= deadline.toNanos()
+          && mayStartRestoreFromLocalReplica(nowNanos)) {
         restoreFromLocalReplica(WriteRequest.ofLastKnown(ALL, null));
       }
-    } else if (now - quorumLostNanos >= minOutage.toNanos()) {
+    } else if (nowNanos - quorumLostNanos >= minOutage.toNanos()) {
       if (warning == null || servedBeforeCluster) {
         markServingWithoutQuorum();
       }
-      if (mayStartWrite(now)) {
-        writeOutdatedSinks();
+      if (mayStartRestoreFromLocalReplica(nowNanos)) {
+        restoreOutdatedSinksFromLocalReplica();
       }
     }
   }
@@ -260,7 +261,9 @@ public final class QuorumLossRecovery {
    * the kernel need time to report their existing records.
    */
   private boolean areLocalSessionsCommitted(
-      PromotionState.View view, Supplier<CompletableFuture<Void>> committed, long now) {
+      PromotionState.PromotionSnapshot view,
+      Supplier<CompletableFuture<Void>> whenLocalChangesCommitted,
+      long nowNanos) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
       resetWaitForLocalSessionCommit();
@@ -269,9 +272,9 @@ public final class QuorumLossRecovery {
     if (!ingests) {
       return false;
     }
-    ingestsSince = ingestsSince == null ? Long.valueOf(now) : ingestsSince;
-    if (merged == null && now - ingestsSince >= settleTime.toNanos()) {
-      merged = committed.get();
+    ingestsSince = ingestsSince == null ? Long.valueOf(nowNanos) : ingestsSince;
+    if (merged == null && nowNanos - ingestsSince >= settleTime.toNanos()) {
+      merged = whenLocalChangesCommitted.get();
     }
     return merged != null && merged.isDone();
   }
@@ -322,7 +325,7 @@ public final class QuorumLossRecovery {
     log.info("This member has stopped requesting leadership: {}.", why);
   }
 
-  private boolean mayStartWrite(long now) {
+  private boolean mayStartRestoreFromLocalReplica(long now) {
     return writesInFlight == 0 && now - notBefore >= 0;
   }
 
@@ -331,9 +334,9 @@ public final class QuorumLossRecovery {
    * writes are expensive, because each write makes a Pound that serves clients send all its
    * sessions.
    */
-  private void writeOutdatedSinks() {
+  private void restoreOutdatedSinksFromLocalReplica() {
     List<LocalFeed> lacking =
-        feeds.open(kinds).stream().filter(local -> local.sink().needsWrite()).toList();
+        feeds.openFeedsOfKinds(kinds).stream().filter(local -> local.sink().needsWrite()).toList();
     for (LocalFeed local : lacking) {
       Kind kind = local.feed().kind();
       Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;

@@ -50,27 +50,27 @@ final class VipHoldDown {
   /**
    * Records whether the VIP is on this host.
    *
-   * @param expected whether a change of leader explains the VIP's move; such a move does not count
-   *     as flapping
+   * @param causedByLeaderChange whether a change of leader explains the VIP's move; such a move
+   *     does not count as flapping
    */
-  void recordVipLocation(boolean isHere, boolean expected, long now) {
-    while (!recentMoveTimes.isEmpty() && now - recentMoveTimes.getFirst() > window) {
+  void recordVipLocation(boolean vipIsOnThisHost, boolean causedByLeaderChange, long nowNanos) {
+    while (!recentMoveTimes.isEmpty() && nowNanos - recentMoveTimes.getFirst() > window) {
       recentMoveTimes.removeFirst();
     }
-    if (isHere == vipHere) {
+    if (vipIsOnThisHost == vipHere) {
       return;
     }
-    if (isHere) {
-      boolean wasAbsentLongEnough = leftNanos == null || now - leftNanos >= holdDown;
+    if (vipIsOnThisHost) {
+      boolean wasAbsentLongEnough = leftNanos == null || nowNanos - leftNanos >= holdDown;
       requiredStayNanos = wasAbsentLongEnough ? settle : Math.max(settle, holdDown);
-      arrivedNanos = now;
-    } else if (now - arrivedNanos >= settle) {
-      leftNanos = now;
+      arrivedNanos = nowNanos;
+    } else if (nowNanos - arrivedNanos >= settle) {
+      leftNanos = nowNanos;
     }
-    vipHere = isHere;
+    vipHere = vipIsOnThisHost;
     moves++;
-    if (!expected) {
-      recentMoveTimes.addLast(now);
+    if (!causedByLeaderChange) {
+      recentMoveTimes.addLast(nowNanos);
     }
     if (recentMoveTimes.size() > FLAP_THRESHOLD) {
       recentMoveTimes.removeFirst();

@@ -4,7 +4,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
-import io.ssyncd.node.leader.TransferDelay;
+import io.ssyncd.node.leader.LeadershipTransferDelayer;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -24,14 +24,14 @@ public final class LeadershipControl {
   private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
 
   private final NodeConfig config;
-  private final TransferDelay transferDelay;
+  private final LeadershipTransferDelayer transferDelay;
   private final LeadershipTransferCoordinator transfers;
   private final MaintenanceModeFlag maintenanceMode;
   private final Runnable onMaintenanceModeSet;
 
   LeadershipControl(
       NodeConfig config,
-      TransferDelay transferDelay,
+      LeadershipTransferDelayer transferDelay,
       LeadershipTransferCoordinator transfers,
       MaintenanceModeFlag maintenanceMode,
       Runnable onMaintenanceModeSet) {
@@ -45,7 +45,7 @@ public final class LeadershipControl {
   /**
    * Transfers leadership to the named member, or to the best successor if the name is null; see
    * {@link SyncNode#transfer}. First waits briefly for any sessions that were created without a
-   * quorum to be committed; see {@link TransferDelay}.
+   * quorum to be committed; see {@link LeadershipTransferDelayer}.
    */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
     CompletableFuture<Void> delay = transferDelay.whenTransferAllowed(member);

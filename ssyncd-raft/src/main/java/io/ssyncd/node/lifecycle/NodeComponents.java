@@ -39,14 +39,14 @@ import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.TableLimits;
 import io.ssyncd.node.leader.ClusterContents;
 import io.ssyncd.node.leader.HandoverPrecheck;
+import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderTermFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
-import io.ssyncd.node.leader.LeaseKeeper;
+import io.ssyncd.node.leader.LeadershipTransferDelayer;
 import io.ssyncd.node.leader.Promotion;
 import io.ssyncd.node.leader.QuorumLossRecovery;
-import io.ssyncd.node.leader.TransferDelay;
 import io.ssyncd.node.leader.VipHolderHandover;
-import io.ssyncd.node.leader.VipLeadershipFollower;
+import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.DigestChecker;
 import io.ssyncd.node.members.MemberDifferences;
@@ -95,7 +95,7 @@ public final class NodeComponents {
   final TableLimits limits;
   public final LocalFeedRegistry feeds;
   final Promotion promotion;
-  final LeaseKeeper lease;
+  final LeaderLeaseRenewer lease;
   final LocalVipMonitor vipMonitor;
   final UnrestorableRecordsCheck unrestorableRecords;
   final MemberStatusPublisher statusPublisher;
@@ -111,9 +111,9 @@ public final class NodeComponents {
   public final SnapshotSaveRestore snapshots;
   public final LeadershipTransferCoordinator transfers;
   public final LeadershipControl leadershipControl;
-  final VipLeadershipFollower vipFollower;
+  final VipHolderLeadershipRequester vipFollower;
   final VipHolderHandover vipHolderHandover;
-  final StallWatch stallWatch;
+  final NodeThreadWatchdog stallWatch;
   final QuorumLossRecovery recovery;
   public final LeaderTermFactory leaderTerms;
   public final RecordImportFactory imports;
@@ -141,7 +141,7 @@ public final class NodeComponents {
    * @param listeners notified of state changes
    * @param statusParts components that add warnings and queues to the status
    */
-  public record ListenersAndStatusParts(
+  public record ListenersAndStatusContributors(
       List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
 
   public NodeComponents(
@@ -153,7 +153,7 @@ public final class NodeComponents {
       List<EndpointFactory> endpoints,
       VipWatch.HostNetworkState host,
       DataDirectory directory,
-      ListenersAndStatusParts observers) {
+      ListenersAndStatusContributors observers) {
     this.config = config;
     this.configuredMembership = config.log();
     this.tuning = tuning;
@@ -180,7 +180,8 @@ public final class NodeComponents {
         new ClusterMemberView(
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
     this.successors =
-        new SuccessorSelector(members, config.name(), doesVipFollowLeader(config), services::lag);
+        new SuccessorSelector(
+            members, config.name(), doesVipFollowLeader(config), services::totalReplicationLagOf);
     this.gate = new UpgradeGate(members, table, services.all().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
@@ -193,7 +194,7 @@ public final class NodeComponents {
     this.transfers =
         new LeadershipTransferCoordinator(
             config, tuning, loop, raft, members, successors, services);
-    this.vipFollower = new VipLeadershipFollower(config, tuning, transfers);
+    this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers);
     this.leaderTerms =
         new LeaderTermFactory(
             config,
@@ -242,8 +243,8 @@ public final class NodeComponents {
             vipMonitor::vipWatch,
             new ClusterContents(table, freshness, clears::isStartupReadBarrierComplete),
             members);
-    TransferDelay transferDelay =
-        new TransferDelay(
+    LeadershipTransferDelayer transferDelay =
+        new LeadershipTransferDelayer(
             config.name(), loop, raft, members, recovery::needsLeadershipToReplicateSessions);
     this.leadershipControl =
         new LeadershipControl(
@@ -260,7 +261,7 @@ public final class NodeComponents {
                 unrestorableRecords,
                 services,
                 members,
-                promotion::view,
+                promotion::stateSnapshot,
                 vipMonitor::vipWatch,
                 this::vipReadiness,
                 maintenanceMode::isEnabled,
@@ -282,7 +283,7 @@ public final class NodeComponents {
             maintenanceMode,
             raft,
             threads.track(),
-            promotion::view,
+            promotion::stateSnapshot,
             readiness::localReadiness,
             feeds,
             vipMonitor,
@@ -296,7 +297,7 @@ public final class NodeComponents {
     this.statusPublisher =
         new MemberStatusPublisher(
             raft,
-            promotion::view,
+            promotion::stateSnapshot,
             feeds,
             vipMonitor,
             digests,
@@ -308,10 +309,10 @@ public final class NodeComponents {
     this.changes =
         new NodeChangeNotifier(
             raft,
-            promotion::view,
+            promotion::stateSnapshot,
             config.log().electionTimeout().multipliedBy(QUORUM_LOSS_ELECTION_TIMEOUTS),
             observers.listeners());
-    this.lease = new LeaseKeeper(raft, loop, config.log().electionTimeout());
+    this.lease = new LeaderLeaseRenewer(raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =
         new OperatorCommandExecutor(proposer, table, tuning.commandTimeout());
     FarmNameValidator farms = new FarmNameValidator(config, feeds::configuredFeeds, raft, table);
@@ -337,8 +338,8 @@ public final class NodeComponents {
             leaderClockOffset::leaderClockAheadMs,
             () -> gate.mayPropose(UpgradeGate.LABELS),
             vipMonitor,
-            promotion::feeds,
-            new SessionMerge.MergeThreads(loop, threads.ingest(), threads.watch()));
+            promotion::sourcesAndSinksOfCurrentTerm,
+            new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.watch()));
     this.status =
         new NodeStatusAssembler(
             config,
@@ -368,7 +369,7 @@ public final class NodeComponents {
                 directory::warning,
                 this::haltWarning),
             () -> Stream.concat(Stream.of(merge), observers.statusParts().stream()));
-    this.stallWatch = new StallWatch(this);
+    this.stallWatch = new NodeThreadWatchdog(this);
     this.dispatcher = new NodeEventDispatcher(this);
   }
 
@@ -402,7 +403,7 @@ public final class NodeComponents {
   // circular dependencies between the components.
 
   private Readiness vipReadiness() {
-    return vipMonitor.readiness(track.writtenValue()).worseOf(track.readiness());
+    return vipMonitor.readiness(track.currentTrackFileValue()).worseOf(track.readiness());
   }
 
   private void onVipMoved() {
@@ -459,7 +460,7 @@ public final class NodeComponents {
     @Override
     public void onOpened(LocalFeed feed) {
       merge.onFeedOpened(feed);
-      LeaderFeeds leading = promotion.feeds();
+      LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
       if (leading != null) {
         leading.add(feed);
         promotion.startDueWritesAndUpdateState();
@@ -469,7 +470,7 @@ public final class NodeComponents {
     @Override
     public void onClosing(LocalFeed feed) {
       merge.onFeedClosing(feed);
-      LeaderFeeds leading = promotion.feeds();
+      LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
       if (leading != null) {
         leading.remove(feed.feed());
         promotion.startDueWritesAndUpdateState();

@@ -51,15 +51,15 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new ControlEntryListener(components.threads.node(), this::onControlEntryApplied));
+        new ControlEntryListener(components.threads.node(), this::onLeaderOrOperatorEntryApplied));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
     components.table.onApplied(components.merge);
     components.table.onApplied(components.diffs.listener());
     components.raft.answer(
-        components.services.chainRequestHandler(
-            components.merge.chainRequestHandler(components.diffs)));
+        components.services.createServiceRequestRouter(
+            components.merge.createMergeRequestHandler(components.diffs)));
     components.services.start(
         components.raft,
         components.proposer,
@@ -181,8 +181,8 @@ public final class NodeEventDispatcher {
    * has started or stopped the replication of a farm. Called after a leader's first log entry
    * (OPEN), an operator command or a snapshot is applied.
    */
-  private void onControlEntryApplied() {
-    components.promotion.checkIfEpochStartedOrSuperseded();
+  private void onLeaderOrOperatorEntryApplied() {
+    components.promotion.continuePromotionOrRestartIfSuperseded();
     if (!components.config.witness()) {
       components.feeds.openStartedAndCloseStoppedFeeds();
     }
@@ -198,10 +198,10 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverIfIneligible(promotion.isLeader());
+      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.recordReadinessWithoutHandover(readiness);
-      components.transfers.handOverIfIneligible(promotion.isLeader());
+      components.transfers.updateReadinessWithoutTransferringLeadership(readiness);
+      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolder(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
@@ -210,38 +210,38 @@ public final class NodeEventDispatcher {
         // although traffic goes to another host.
         components.vipFollower.tick(
             now, vip.holdsVip() && !components.vipMonitor.isKeepalivedUnexpectedlyStopped());
-        components.vipHolderHandover.tick(promotion.view(), vip, readiness);
+        components.vipHolderHandover.tick(promotion.stateSnapshot(), vip, readiness);
         components.recovery.tick(
             now,
-            promotion.view(),
+            promotion.stateSnapshot(),
             components.successors.isBetterPreparedThanSelf(now.leader(), readiness),
-            components.track.isReplicaWritten(),
-            this::whenIngestCommitted);
+            components.track.isLocalReplicaRestored(),
+            this::whenLocalChangesCommitted);
       }
     }
-    LeaderFeeds leading = promotion.feeds();
+    LeaderFeeds leading = promotion.sourcesAndSinksOfCurrentTerm();
     if (leading != null) {
       leading.resyncRejectedRecords(components.limits);
     }
     components.freshness.recordIfUpToDate(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.activeFeeds());
-    components.standbySync.tick(now, promotion.view().state());
+    components.standbySync.tick(now, promotion.stateSnapshot().state());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
     components.track.recomputeTrackFileValue();
   }
 
   private void updateLeaderChangeHistory(LogStatus now) {
-    components.leaders.update(
+    components.leaders.recordLeaderAndPromotionProgress(
         now,
         leader ->
             leader.equals(components.config.name())
-                ? components.promotion.view().state()
+                ? components.promotion.stateSnapshot().state()
                 : components.members.state(leader));
   }
 
-  private CompletableFuture<Void> whenIngestCommitted() {
-    LeaderFeeds leading = components.promotion.feeds();
+  private CompletableFuture<Void> whenLocalChangesCommitted() {
+    LeaderFeeds leading = components.promotion.sourcesAndSinksOfCurrentTerm();
     return leading == null ? new CompletableFuture<>() : leading.whenPendingChangesCommitted();
   }
 
@@ -250,15 +250,15 @@ public final class NodeEventDispatcher {
    * passed the deadline.
    */
   private boolean isLeadingWithoutVip() {
-    PromotionState.View view = components.promotion.view();
+    PromotionState.PromotionSnapshot view = components.promotion.stateSnapshot();
     long age = System.nanoTime() - view.electedNanos();
     return view.leads()
         && !components.vipMonitor.vipWatch().mayHoldVip()
-        && (view.verified() || age >= components.config.promotion().deadline().toNanos());
+        && (view.allRecordsRestored() || age >= components.config.promotion().deadline().toNanos());
   }
 
   private void refreshClusterViewAndPublishStatus() {
-    components.members.recordCommitSample(components.raft.status());
+    components.members.recordCommitIndexAndLeader(components.raft.status());
     components.leaderClockOffset.update(components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
@@ -274,7 +274,7 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
-        components.members.readiness(components.readiness.reportedReadiness()));
+        components.members.readinessByMember(components.readiness.reportedReadiness()));
     components.digests.tick(leads);
     components.diffs.tick();
   }

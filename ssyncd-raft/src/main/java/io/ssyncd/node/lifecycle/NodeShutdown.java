@@ -47,7 +47,7 @@ public final class NodeShutdown {
         () -> {
           components.dispatcher.onShutdown();
           components.promotion.stopIngest();
-          LeaderFeeds leading = components.promotion.feeds();
+          LeaderFeeds leading = components.promotion.sourcesAndSinksOfCurrentTerm();
           if (leading == null) {
             committed.complete(null);
           } else {
@@ -95,8 +95,9 @@ public final class NodeShutdown {
         Collections.min(List.of(MAX_HANDOVER_WAIT, components.track.maxVipHoldTime()));
     boolean ended =
         awaitCondition(
-            () -> !components.track.mayHoldVipWithHighPriority() || failed.getAsBoolean(), timeout);
-    if (!ended || components.track.mayHoldVipWithHighPriority()) {
+            () -> !components.track.hasHighVrrpPriorityAndMayHoldVip() || failed.getAsBoolean(),
+            timeout);
+    if (!ended || components.track.hasHighVrrpPriorityAndMayHoldVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {

@@ -56,12 +56,12 @@ public final class ClusterMemberView {
   private final String self;
   private final Duration statusMaxAge;
   private final Duration clockLimit;
-  private final Deque<CommitSample> samples = new ArrayDeque<>();
+  private final Deque<CommitIndexSample> samples = new ArrayDeque<>();
   private @Nullable String lastLeader;
   private long ledNanos;
 
   /** The commit index at one point in time. */
-  private record CommitSample(long atNanos, long index) {}
+  private record CommitIndexSample(long atNanos, long index) {}
 
   /** A Raft member and its latest status message, which is null if none was received. */
   public record MemberInfo(LogMember member, @Nullable MemberStatusMessage statusMessage) {
@@ -129,12 +129,12 @@ public final class ClusterMemberView {
   }
 
   /** Records the current commit index and leader. Call several times a second. */
-  public synchronized void recordCommitSample(LogStatus status) {
+  public synchronized void recordCommitIndexAndLeader(LogStatus status) {
     if (samples.size() == SAMPLES) {
       samples.removeFirst();
     }
     long now = System.nanoTime();
-    samples.addLast(new CommitSample(now, status.commitIndex()));
+    samples.addLast(new CommitIndexSample(now, status.commitIndex()));
     if (status.leader() != null && !status.leader().equals(self)) {
       lastLeader = status.leader();
       ledNanos = now;
@@ -166,20 +166,20 @@ public final class ClusterMemberView {
   /**
    * Returns the status of all members for display.
    *
-   * @param own this member's promotion state
+   * @param ownState this member's promotion state
    * @param ownReadiness this member's readiness, which is newer than its published status message
    */
-  public List<NodeStatus.MemberStatus> status(
-      LogStatus status, NodeState own, MemberReadiness ownReadiness) {
+  public List<NodeStatus.MemberStatus> buildMemberStatuses(
+      LogStatus status, NodeState ownState, MemberReadiness ownReadiness) {
     List<MemberInfo> all = listMembers();
-    Map<String, MemberReadiness> readiness = readiness(all, ownReadiness);
+    Map<String, MemberReadiness> readiness = readinessByMember(all, ownReadiness);
     return all.stream()
-        .map(known -> status(known, status, own, readiness.get(known.name())))
+        .map(known -> buildMemberStatus(known, status, ownState, readiness.get(known.name())))
         .toList();
   }
 
   /** Returns the details of all members, ordered by name. */
-  public List<MemberDetails> details() {
+  public List<MemberDetails> listMemberDetails() {
     Instant now = Instant.now();
     return listMembers().stream()
         .map(known -> known.toMemberDetails(raft.sinceLastContact(known.name()), now))
@@ -187,11 +187,12 @@ public final class ClusterMemberView {
   }
 
   /** Returns the readiness of each reachable member, as operators see it. */
-  public Map<String, MemberReadiness> readiness(MemberReadiness own) {
-    return readiness(listMembers(), own);
+  public Map<String, MemberReadiness> readinessByMember(MemberReadiness own) {
+    return readinessByMember(listMembers(), own);
   }
 
-  private Map<String, MemberReadiness> readiness(List<MemberInfo> all, MemberReadiness own) {
+  private Map<String, MemberReadiness> readinessByMember(
+      List<MemberInfo> all, MemberReadiness own) {
     boolean allReachable = all.stream().allMatch(known -> known.member().reachable());
     Map<String, MemberReadiness> readiness = new TreeMap<>();
     for (MemberInfo known : all) {
@@ -222,7 +223,7 @@ public final class ClusterMemberView {
     if (statusMessage == null || !its.reported() || known.member().witness()) {
       return its;
     }
-    long lagMs = lagMs(statusMessage.appliedIndex(), statusMaxAge);
+    long lagMs = replicationLagMs(statusMessage.appliedIndex(), statusMaxAge);
     if (lagMs <= Readiness.MAX_DELAY.toMillis()) {
       return its;
     }
@@ -238,10 +239,10 @@ public final class ClusterMemberView {
    * Returns whether another member reports itself as ready or catching up for the named farm or
    * record kind.
    */
-  public boolean isAnotherMemberReadyOrCatchingUpFor(String subject) {
+  public boolean isAnotherMemberReadyOrCatchingUpFor(String farmOrRecordKind) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
-        .map(known -> known.readiness().subjects().get(subject))
+        .map(known -> known.readiness().subjects().get(farmOrRecordKind))
         .anyMatch(its -> its != null && its.state() != Readiness.State.NOT_READY);
   }
 
@@ -253,7 +254,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host is not expected to have it
    */
-  public Optional<String> findPeerWithFeatureThisHostNeeds(String part) {
+  public Optional<String> findPeerShowingFeatureIsRequired(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -263,7 +264,8 @@ public final class ClusterMemberView {
         others.stream()
             .filter(
                 known ->
-                    known.statusMessage() != null && known.statusMessage().parts().contains(part))
+                    known.statusMessage() != null
+                        && known.statusMessage().parts().contains(featureName))
             .map(MemberInfo::name)
             .toList();
     String leader = raft.status().leader();
@@ -273,15 +275,15 @@ public final class ClusterMemberView {
   }
 
   boolean isLaggingBehindLog(MemberInfo known, LogStatus status) {
-    return exceedsLagLimit(status(known, status, null, null));
+    return exceedsLagLimit(buildMemberStatus(known, status, null, null));
   }
 
-  private NodeStatus.MemberStatus status(
-      MemberInfo known,
+  private NodeStatus.MemberStatus buildMemberStatus(
+      MemberInfo memberInfo,
       LogStatus status,
-      @Nullable NodeState own,
+      @Nullable NodeState ownState,
       @Nullable MemberReadiness readiness) {
-    LogMember member = known.member();
+    LogMember member = memberInfo.member();
     boolean isSelf = member.name().equals(self);
     Long applied = null;
     Long lagEntries = null;
@@ -289,11 +291,11 @@ public final class ClusterMemberView {
     if (isSelf) {
       applied = status.appliedIndex();
       lagEntries = Math.max(0, status.commitIndex() - status.appliedIndex());
-      lagMs = lagMs(status.appliedIndex(), Duration.ZERO);
-    } else if (known.statusMessage() != null) {
-      applied = known.statusMessage().appliedIndex();
-      lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
-      lagMs = lagMs(applied, statusMaxAge);
+      lagMs = replicationLagMs(status.appliedIndex(), Duration.ZERO);
+    } else if (memberInfo.statusMessage() != null) {
+      applied = memberInfo.statusMessage().appliedIndex();
+      lagEntries = Math.max(0, commitIndexAtTimeAgo(statusMaxAge) - applied);
+      lagMs = replicationLagMs(applied, statusMaxAge);
     }
     return new NodeStatus.MemberStatus(
         member.name(),
@@ -307,7 +309,7 @@ public final class ClusterMemberView {
         lagMs,
         member.clock() == null ? null : toMillis(member.clock().ahead()),
         member.clock() == null ? null : toMillis(member.clock().error()),
-        isSelf ? own : promotionStateIfReachable(known),
+        isSelf ? ownState : promotionStateIfReachable(memberInfo),
         readiness);
   }
 
@@ -333,7 +335,7 @@ public final class ClusterMemberView {
    * Returns the other members that have not confirmed support for a log entry format, including
    * those that never reported.
    */
-  List<String> membersNotConfirmingFormat(int formatCode) {
+  List<String> membersNotKnownToSupportLogFormat(int formatCode) {
     return otherMemberNames(
         known ->
             known.statusMessage() == null
@@ -344,7 +346,7 @@ public final class ClusterMemberView {
    * Returns the other members whose last status message shows that they do not support a log entry
    * format.
    */
-  List<String> membersLackingFormat(int formatCode) {
+  List<String> membersKnownNotToSupportLogFormat(int formatCode) {
     return otherMemberNames(
         known ->
             known.statusMessage() != null
@@ -370,10 +372,11 @@ public final class ClusterMemberView {
   }
 
   /** Returns the latest status message of one cluster service from each other member. */
-  public SortedMap<String, Bytes> statusMessagesOfService(int code) {
+  public SortedMap<String, Bytes> statusMessagesOfService(int serviceCode) {
     SortedMap<String, Bytes> messages = new TreeMap<>();
     for (MemberInfo known : listMembers()) {
-      Bytes its = known.statusMessage() == null ? null : known.statusMessage().services().get(code);
+      Bytes its =
+          known.statusMessage() == null ? null : known.statusMessage().services().get(serviceCode);
       if (its != null && !known.member().name().equals(self)) {
         messages.put(known.member().name(), its);
       }
@@ -415,10 +418,10 @@ public final class ClusterMemberView {
     return time.toNanos() / 1e6;
   }
 
-  private synchronized long pastCommitIndex(Duration age) {
+  private synchronized long commitIndexAtTimeAgo(Duration age) {
     long then = System.nanoTime() - age.toNanos();
     long index = 0;
-    for (CommitSample sample : samples) {
+    for (CommitIndexSample sample : samples) {
       if (sample.atNanos() - then <= 0) {
         index = sample.index();
       }
@@ -430,14 +433,15 @@ public final class ClusterMemberView {
    * Returns a member's replication lag in milliseconds, which is the age of the oldest committed
    * entry that the member has not applied.
    *
-   * @param applied the last log index that the member has applied
-   * @param allowed how old the member's status message may be; this time is subtracted from the lag
+   * @param memberAppliedIndex the last log index that the member has applied
+   * @param toleratedStatusAge how old the member's status message may be; this time is subtracted
+   *     from the lag
    */
-  private synchronized long lagMs(long applied, Duration allowed) {
+  private synchronized long replicationLagMs(long memberAppliedIndex, Duration toleratedStatusAge) {
     long now = System.nanoTime();
-    for (CommitSample sample : samples) {
-      if (sample.index() > applied) {
-        return Math.max(0, (now - sample.atNanos() - allowed.toNanos()) / 1_000_000);
+    for (CommitIndexSample sample : samples) {
+      if (sample.index() > memberAppliedIndex) {
+        return Math.max(0, (now - sample.atNanos() - toleratedStatusAge.toNanos()) / 1_000_000);
       }
     }
     return 0;
@@ -462,7 +466,7 @@ public final class ClusterMemberView {
    * Returns whether another eligible member served clients without a quorum and may have
    * unreplicated sessions.
    */
-  public boolean hasAnyServedWithoutQuorum() {
+  public boolean hasAnyPeerServedClientsWithoutQuorum() {
     return listMembers().stream()
         .anyMatch(
             known ->

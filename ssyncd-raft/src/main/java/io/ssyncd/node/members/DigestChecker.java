@@ -91,7 +91,7 @@ public final class DigestChecker {
     return latestReport;
   }
 
-  private DigestReport buildReport(long minIndex) {
+  private DigestReport buildReport(long minLogIndex) {
     return DigestComparison.of(
         members.listMembers().stream()
             .map(
@@ -102,7 +102,7 @@ public final class DigestChecker {
                         known.member().role() == Role.LEADER,
                         known.statusMessage() == null ? null : known.statusMessage().stateDigest()))
             .toList(),
-        minIndex);
+        minLogIndex);
   }
 
   public static @Nullable Warning digestMismatchWarning(DigestReport report) {
@@ -203,7 +203,7 @@ public final class DigestChecker {
                   if (error != null) {
                     done.completeExceptionally(toUnavailableException(FailureCause.unwrap(error)));
                   } else {
-                    loop.execute(() -> awaitReports(index, until, done));
+                    loop.execute(() -> awaitDigestsFromAllMembers(index, until, done));
                   }
                 });
     return done;
@@ -218,15 +218,17 @@ public final class DigestChecker {
             cause);
   }
 
-  private void awaitReports(long index, long untilNanos, CompletableFuture<DigestReport> done) {
+  private void awaitDigestsFromAllMembers(
+      long index, long deadlineNanos, CompletableFuture<DigestReport> done) {
     DigestReport report = buildReport(index);
-    if (!DigestComparison.isIncomplete(report, index) || System.nanoTime() - untilNanos >= 0) {
+    if (!DigestComparison.isAnyMemberDigestOutstanding(report, index)
+        || System.nanoTime() - deadlineNanos >= 0) {
       done.complete(report);
     } else {
       var unused =
           loop.schedule(
               tuning.memberStatusInterval().dividedBy(4),
-              () -> awaitReports(index, untilNanos, done));
+              () -> awaitDigestsFromAllMembers(index, deadlineNanos, done));
     }
   }
 }

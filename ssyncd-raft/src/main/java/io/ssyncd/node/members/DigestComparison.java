@@ -36,7 +36,7 @@ final class DigestComparison {
       String member,
       boolean reachable,
       boolean winsTies,
-      MemberStatusMessage.@Nullable StateDigest mark) {}
+      MemberStatusMessage.@Nullable StateDigest stateDigest) {}
 
   private static final MarkedScopes.Marked EMPTY_SCOPE_DIGEST =
       new MarkedScopes.Marked(0, "0".repeat(16));
@@ -51,15 +51,15 @@ final class DigestComparison {
   static DigestReport of(List<ReportedDigest> reports, long minIndex) {
     long index = chooseLogIndexToCompare(reports, minIndex);
     List<ReportedDigest> compared =
-        reports.stream().filter(each -> hasReportedAt(each, index)).toList();
+        reports.stream().filter(each -> hasDigestAtLogIndex(each, index)).toList();
     String majorityDigest = mostCommonDigest(compared, each -> requireDigest(each).digest());
     List<Member> members = new ArrayList<>();
     for (ReportedDigest each : reports) {
-      MemberStatusMessage.StateDigest mark = each.mark();
+      MemberStatusMessage.StateDigest mark = each.stateDigest();
       Result result =
           !each.reachable()
               ? Result.UNREACHABLE
-              : !hasReportedAt(each, index)
+              : !hasDigestAtLogIndex(each, index)
                   ? Result.BEHIND
                   : requireDigest(each).digest().equals(majorityDigest)
                       ? Result.EQUAL
@@ -78,7 +78,7 @@ final class DigestComparison {
   private static long chooseLogIndexToCompare(List<ReportedDigest> reports, long minIndex) {
     SortedMap<Long, Integer> members = new TreeMap<>(Collections.reverseOrder());
     for (ReportedDigest each : reports) {
-      MemberStatusMessage.StateDigest mark = each.mark();
+      MemberStatusMessage.StateDigest mark = each.stateDigest();
       if (each.reachable() && mark != null && mark.index() >= minIndex) {
         members.merge(mark.index(), 1, Integer::sum);
       }
@@ -91,13 +91,13 @@ final class DigestComparison {
     return shared.orElse(members.isEmpty() ? 0 : members.firstKey());
   }
 
-  private static boolean hasReportedAt(ReportedDigest each, long index) {
-    MemberStatusMessage.StateDigest mark = each.mark();
-    return each.reachable() && mark != null && mark.index() == index;
+  private static boolean hasDigestAtLogIndex(ReportedDigest reported, long index) {
+    MemberStatusMessage.StateDigest mark = reported.stateDigest();
+    return reported.reachable() && mark != null && mark.index() == index;
   }
 
-  private static MemberStatusMessage.StateDigest requireDigest(ReportedDigest each) {
-    return java.util.Objects.requireNonNull(each.mark(), "compared");
+  private static MemberStatusMessage.StateDigest requireDigest(ReportedDigest reported) {
+    return java.util.Objects.requireNonNull(reported.stateDigest(), "compared");
   }
 
   private static @Nullable String mostCommonDigest(
@@ -119,14 +119,14 @@ final class DigestComparison {
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
       List<ReportedDigest> membersWithDigest =
-          compared.stream().filter(each -> of(each, scope) != null).toList();
+          compared.stream().filter(each -> findDigestOfScope(each, scope) != null).toList();
       String majorityDigest =
           mostCommonDigest(
               membersWithDigest,
-              each -> java.util.Objects.requireNonNull(of(each, scope)).digest());
+              each -> java.util.Objects.requireNonNull(findDigestOfScope(each, scope)).digest());
       List<ScopeDigest> members = new ArrayList<>();
       for (ReportedDigest each : compared) {
-        MarkedScopes.Marked found = of(each, scope);
+        MarkedScopes.Marked found = findDigestOfScope(each, scope);
         members.add(
             found == null
                 ? new ScopeDigest(each.member(), Result.UNKNOWN, null, null)
@@ -146,8 +146,9 @@ final class DigestComparison {
    * from an otherwise complete report, returns the digest of an empty table. Returns null if the
    * digest is missing from an incomplete report.
    */
-  private static MarkedScopes.@Nullable Marked of(ReportedDigest each, Scope scope) {
-    MemberStatusMessage.StateDigest mark = requireDigest(each);
+  private static MarkedScopes.@Nullable Marked findDigestOfScope(
+      ReportedDigest reported, Scope scope) {
+    MemberStatusMessage.StateDigest mark = requireDigest(reported);
     return mark.scopes().getOrDefault(scope, mark.scopesComplete() ? EMPTY_SCOPE_DIGEST : null);
   }
 
@@ -184,7 +185,7 @@ final class DigestComparison {
   /**
    * Returns whether a reachable member has not yet reported a digest at or after the given index.
    */
-  static boolean isIncomplete(DigestReport report, long minIndex) {
+  static boolean isAnyMemberDigestOutstanding(DigestReport report, long minIndex) {
     return report.index() < minIndex
         || report.members().stream().anyMatch(member -> member.result() == Result.BEHIND);
   }

@@ -142,16 +142,18 @@ public final class MemberStatusCodec {
     }
   }
 
-  private static void putStateDigest(ByteBuffer to, MemberStatusMessage.StateDigest mark) {
+  private static void putStateDigest(ByteBuffer to, MemberStatusMessage.StateDigest stateDigest) {
     if (to.remaining() < 3 + 17) {
       return;
     }
     ByteBuffer body =
-        putFieldHeader(to, MARK, 17).putLong(mark.index()).putLong(digest(mark.digest()));
+        putFieldHeader(to, MARK, 17)
+            .putLong(stateDigest.index())
+            .putLong(parseHexDigest(stateDigest.digest()));
     int completeFlagPosition = body.position();
-    body.put((byte) (mark.scopesComplete() ? 1 : 0));
+    body.put((byte) (stateDigest.scopesComplete() ? 1 : 0));
     int end = Math.min(to.position() + MAX_SCOPE_BYTES, to.capacity());
-    for (Map.Entry<Scope, MarkedScopes.Marked> each : mark.scopes().entrySet()) {
+    for (Map.Entry<Scope, MarkedScopes.Marked> each : stateDigest.scopes().entrySet()) {
       byte[] name = each.getKey().name().getBytes(StandardCharsets.UTF_8);
       int length = 1 + 8 + 8 + name.length;
       if (to.position() + 3 + length > end) {
@@ -161,16 +163,16 @@ public final class MemberStatusCodec {
       putFieldHeader(to, MARKED_SCOPE, length)
           .put((byte) each.getKey().kind().code())
           .putLong(each.getValue().records())
-          .putLong(digest(each.getValue().digest()))
+          .putLong(parseHexDigest(each.getValue().digest()))
           .put(name);
     }
   }
 
-  private static long digest(String text) {
+  private static long parseHexDigest(String text) {
     return Long.parseUnsignedLong(text, 16);
   }
 
-  private static String digest(long value) {
+  private static String formatDigestAsHex(long value) {
     return HexFormat.of().toHexDigits(value);
   }
 
@@ -240,7 +242,7 @@ public final class MemberStatusCodec {
         case MARK ->
             mark =
                 new MemberStatusMessage.StateDigest(
-                    body.getLong(), digest(body.getLong()), body.get() != 0, scopes);
+                    body.getLong(), formatDigestAsHex(body.getLong()), body.get() != 0, scopes);
         case MARKED_SCOPE -> readScopeDigest(body, scopes);
         case SUPPORTED_FORMATS -> {
           while (body.hasRemaining()) {
@@ -284,7 +286,7 @@ public final class MemberStatusCodec {
   private static void readScopeDigest(
       ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
-    var marked = new MarkedScopes.Marked(body.getLong(), digest(body.getLong()));
+    var marked = new MarkedScopes.Marked(body.getLong(), formatDigestAsHex(body.getLong()));
     for (Kind kind : Kind.values()) {
       if (kind.code() == code) {
         scopes.put(new Scope(kind, readText(body)), marked);

@@ -4,7 +4,7 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
-import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
 import java.util.Comparator;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -53,7 +53,7 @@ public final class SuccessorSelector {
 
   private Comparator<MemberInfo> successorPreferenceOrder() {
     Comparator<MemberInfo> readiness =
-        Comparator.comparing(MemberInfo::readiness, Ranking.SUCCESSOR_ORDER);
+        Comparator.comparing(MemberInfo::readiness, MemberReadinessRanking.SUCCESSOR_ORDER);
     Comparator<MemberInfo> vip = Comparator.comparing(MemberInfo::holdsVip);
     return Comparator.comparing((MemberInfo known) -> !known.readiness().isInMaintenance())
         .thenComparing(known -> !members.wasRecentlyLeader(known.name()))
@@ -98,7 +98,8 @@ public final class SuccessorSelector {
             .filter(
                 known ->
                     known.statusMessage() != null
-                        && Ranking.hasFewerOutagesOrLosses(known.readiness(), own))
+                        && MemberReadinessRanking.hasFewerOutagesOrSessionLosses(
+                            known.readiness(), own))
             .isPresent();
   }
 
@@ -110,7 +111,8 @@ public final class SuccessorSelector {
   public Optional<String> findEligibleVipHolder(MemberReadiness own) {
     return candidates()
         .filter(MemberInfo::holdsVip)
-        .filter(known -> !vipFollowsLeader || !Ranking.isBetter(own, known.readiness()))
+        .filter(
+            known -> !vipFollowsLeader || !MemberReadinessRanking.isBetter(own, known.readiness()))
         .map(MemberInfo::name)
         .findFirst();
   }

@@ -55,7 +55,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
    * The cached answer to whether log entries of one format may be proposed. Discarded when a new
    * leadership period (epoch) starts.
    */
-  private record CachedFormatSupport(boolean open, long atNanos) {}
+  private record CachedFormatSupport(boolean proposalsAllowed, long checkedAtNanos) {}
 
   /**
    * @param services the codes of this member's cluster services, such as file sets and datasets
@@ -97,12 +97,14 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
     }
     long at = System.nanoTime();
     CachedFormatSupport before = cachedChecks.get(formatCode);
-    if (before != null && (before.open() || at - before.atNanos() < RECHECK_INTERVAL.toNanos())) {
-      return before.open();
+    if (before != null
+        && (before.proposalsAllowed()
+            || at - before.checkedAtNanos() < RECHECK_INTERVAL.toNanos())) {
+      return before.proposalsAllowed();
     }
     boolean mayScanState = formatCode != LABELS || before == null;
     boolean open =
-        members.membersNotConfirmingFormat(formatCode).isEmpty()
+        members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
             || mayScanState && isFormatInReplicatedState(formatCode);
     cachedChecks.put(formatCode, new CachedFormatSupport(open, at));
     return open;
@@ -140,7 +142,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         throw new LogUnavailableException(
             why
                 + ". Waiting for: "
-                + String.join(", ", members.membersNotConfirmingFormat(formatCode))
+                + String.join(", ", members.membersNotKnownToSupportLogFormat(formatCode))
                 + ".");
       }
     }
@@ -166,10 +168,10 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         formatCode ->
             inGracePeriod && formatCode == LABELS
                     || !leads
-                    || !wasFormatRequested(formatCode)
+                    || !isFormatNeededForProposals(formatCode)
                     || mayPropose(formatCode)
-                ? members.membersLackingFormat(formatCode)
-                : members.membersNotConfirmingFormat(formatCode);
+                ? members.membersKnownNotToSupportLogFormat(formatCode)
+                : members.membersNotKnownToSupportLogFormat(formatCode);
     return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()
         .map(blockingMembers)
         .flatMap(List::stream)
@@ -178,7 +180,7 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
         .toList();
   }
 
-  private synchronized boolean wasFormatRequested(int formatCode) {
+  private synchronized boolean isFormatNeededForProposals(int formatCode) {
     return formatCode == LABELS || cachedChecks.containsKey(formatCode);
   }
 }

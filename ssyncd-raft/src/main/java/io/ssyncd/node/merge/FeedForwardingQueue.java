@@ -93,7 +93,7 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean moveEligibleRecordsToPending(Duration timeSinceVipLeft) {
+  boolean queueEligibleRecordsForForwarding(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left. Clients with a stale ARP
     // entry still reach this host's NAT rules, so these records belong to real clients. This
@@ -127,8 +127,9 @@ final class FeedForwardingQueue implements SourceStandbyController.ForwardingQue
     return local.feed().kind().isProxy() ? clock.clusterMillis() : clock.millis();
   }
 
-  private SessionRecord resolveBackendConflict(SessionRecord record, SessionRecord held) {
-    return local.queryEndpoint(end -> end.source().reconcile(record, held), record);
+  private SessionRecord resolveBackendConflict(
+      SessionRecord record, SessionRecord replicatedRecord) {
+    return local.queryEndpoint(end -> end.source().reconcile(record, replicatedRecord), record);
   }
 
   Outbox recordsAwaitingAcknowledgement() {

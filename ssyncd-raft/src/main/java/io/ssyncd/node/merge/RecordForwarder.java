@@ -79,9 +79,9 @@ final class RecordForwarder {
    * retry delay is running. If the leader has changed, sends immediately instead of waiting for the
    * previous request to time out.
    */
-  void sendNextBatchToLeader(String to) {
-    if (!to.equals(leader)) {
-      leader = to;
+  void sendNextBatchToLeader(String leaderName) {
+    if (!leaderName.equals(leader)) {
+      leader = leaderName;
       requestNumber++;
       busy = false;
       failureLogged = false;
@@ -99,7 +99,7 @@ final class RecordForwarder {
     long number = ++requestNumber;
     var unused =
         requestSender
-            .apply(to, MergeCodec.encodeRequest(batch))
+            .apply(leaderName, RecordForwardingCodec.encodeRequest(batch))
             .whenComplete(
                 (response, error) ->
                     thread.execute(() -> onResponse(number, records, response, error)));
@@ -124,17 +124,17 @@ final class RecordForwarder {
   }
 
   private void onResponse(
-      long number,
+      long respondedRequestNumber,
       List<SessionRecord> records,
       byte @Nullable [] response,
       @Nullable Throwable error) {
-    if (number != requestNumber) {
+    if (respondedRequestNumber != requestNumber) {
       return;
     }
-    if (response != null && MergeCodec.isSuccessResponse(response)) {
+    if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      resumeAfterRetryDelay(number);
+      resumeSendingIfRequestIsLatest(respondedRequestNumber);
       return;
     }
     queue.onForwardingFailed();
@@ -148,11 +148,13 @@ final class RecordForwarder {
           queue.recordsAwaitingAcknowledgement().size(),
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
-    NodeLoop.Timer unused = thread.schedule(retry.nextDelay(), () -> resumeAfterRetryDelay(number));
+    NodeLoop.Timer unused =
+        thread.schedule(
+            retry.nextDelay(), () -> resumeSendingIfRequestIsLatest(respondedRequestNumber));
   }
 
-  private void resumeAfterRetryDelay(long number) {
-    if (number == requestNumber) {
+  private void resumeSendingIfRequestIsLatest(long finishedRequestNumber) {
+    if (finishedRequestNumber == requestNumber) {
       busy = false;
       wake.run();
     }

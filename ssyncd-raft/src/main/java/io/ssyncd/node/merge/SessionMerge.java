@@ -53,9 +53,9 @@ public final class SessionMerge implements StatusPart, TableListener {
    *
    * @param node owns the feeds and the leader term
    * @param sender filters and sends the records
-   * @param watch polls for the VIP
+   * @param vipPoller polls for the VIP
    */
-  public record MergeThreads(NodeLoop node, NodeLoop sender, NodeLoop watch) {}
+  public record ForwardingThreads(NodeLoop node, NodeLoop sender, NodeLoop vipPoller) {}
 
   private final String self;
   private final ReplicatedLog raft;
@@ -64,7 +64,7 @@ public final class SessionMerge implements StatusPart, TableListener {
   private final BooleanSupplier readsLabels;
   private final LocalVipMonitor vipMonitor;
   private final Supplier<@Nullable LeaderFeeds> leading;
-  private final MergeThreads threads;
+  private final ForwardingThreads threads;
 
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
@@ -91,7 +91,7 @@ public final class SessionMerge implements StatusPart, TableListener {
       BooleanSupplier readsLabels,
       LocalVipMonitor vipMonitor,
       Supplier<@Nullable LeaderFeeds> leading,
-      MergeThreads threads) {
+      ForwardingThreads threads) {
     this.self = self;
     this.raft = raft;
     this.table = new LocalTimeTableView(table, aheadMs);
@@ -105,7 +105,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   public void onFeedOpened(LocalFeed local) {
     if (local.source().supportsStandby()) {
       FeedForwardingQueue queue =
-          new FeedForwardingQueue(local, table, readsLabels, this::onRecordCollected);
+          new FeedForwardingQueue(
+              local, table, readsLabels, this::onLocalRecordQueuedForForwarding);
       String name = local.feed().toString();
       forwarders.put(
           local.feed(),
@@ -148,14 +149,15 @@ public final class SessionMerge implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().moveEligibleRecordsToPending(vipGone);
+      waiting |= forwarder.queue().queueEligibleRecordsForForwarding(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }
     }
     if ((waiting || hasRecordsToForward()) && !recheckScheduled) {
       recheckScheduled = true;
-      NodeLoop.Timer unused = threads.sender().schedule(RECHECK, this::onRecheckTimerExpired);
+      NodeLoop.Timer unused =
+          threads.sender().schedule(RECHECK, this::onForwardingRetryTimerExpired);
     }
   }
 
@@ -167,7 +169,7 @@ public final class SessionMerge implements StatusPart, TableListener {
     return seen == null ? NEVER : Duration.ofNanos(System.nanoTime() - seen);
   }
 
-  private void onRecheckTimerExpired() {
+  private void onForwardingRetryTimerExpired() {
     recheckScheduled = false;
     scheduleForwarding();
   }
@@ -209,18 +211,18 @@ public final class SessionMerge implements StatusPart, TableListener {
    * the VIP, checks the VIP's location first, because client traffic is often the first sign that
    * the VIP has arrived.
    */
-  private void onRecordCollected() {
+  private void onLocalRecordQueuedForForwarding() {
     if (vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
-      threads.watch().execute(this::pollVip);
+      threads.vipPoller().execute(this::pollVip);
     }
   }
 
   private void pollVip() {
     NodeLoop.Timer unused =
         threads
-            .watch()
+            .vipPoller()
             .schedule(
                 VIP_POLL_PAUSE,
                 () -> {
@@ -240,24 +242,27 @@ public final class SessionMerge implements StatusPart, TableListener {
    * Returns a request handler that serves merge requests and delegates all others to {@code
    * others}.
    */
-  public ReplicatedLog.Questions chainRequestHandler(ReplicatedLog.Questions others) {
+  public ReplicatedLog.Questions createMergeRequestHandler(
+      ReplicatedLog.Questions fallbackHandler) {
     return (from, payload) ->
-        MergeCodec.isRequest(payload) ? handleMergeRequest(payload) : others.answer(from, payload);
+        RecordForwardingCodec.isRequest(payload)
+            ? handleMergeRequest(payload)
+            : fallbackHandler.answer(from, payload);
   }
 
   private CompletableFuture<byte[]> handleMergeRequest(byte[] request) {
     List<SessionRecord> records;
     try {
-      records = MergeCodec.decodeRequest(request);
+      records = RecordForwardingCodec.decodeRequest(request);
     } catch (MalformedEntryException e) {
       return CompletableFuture.failedFuture(e);
     }
     return CompletableFuture.completedFuture(records)
-        .thenComposeAsync(this::merge, threads.node())
-        .thenApply(MergeCodec::encodeResponse);
+        .thenComposeAsync(this::mergeForwardedRecordsIfLeader, threads.node())
+        .thenApply(RecordForwardingCodec::encodeResponse);
   }
 
-  private CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+  private CompletableFuture<Boolean> mergeForwardedRecordsIfLeader(List<SessionRecord> records) {
     LeaderFeeds feeds = leading.get();
     return feeds == null ? CompletableFuture.completedFuture(false) : feeds.merge(records);
   }

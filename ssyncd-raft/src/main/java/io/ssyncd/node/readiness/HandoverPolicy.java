@@ -16,7 +16,8 @@ import java.util.function.Predicate;
  * <p>Two rules prevent endless handovers:
  *
  * <ul>
- *   <li>Each handover goes to a strictly better member; see {@link Ranking#isBetter}.
+ *   <li>Each handover goes to a strictly better member; see {@link
+ *       MemberReadinessRanking#isBetter}.
  *   <li>A problem may be caused by leadership itself, so that any successor would have it too. This
  *       member assumes so once the problem has disappeared after {@value #MAX_FUTILE_HANDOVERS}
  *       handovers in a row. It then ignores the problem, and rates the affected farm or other
@@ -52,7 +53,7 @@ public final class HandoverPolicy {
    * For each farm or other resource, the number of consecutive handovers after which this member's
    * problem with that resource disappeared or became less severe.
    */
-  private final Map<String, FutileHandoverCount> futile = new HashMap<>();
+  private final Map<String, ProblemCausedByLeading> futile = new HashMap<>();
 
   /**
    * The readiness problems that this member had when it last handed leadership over. They are kept
@@ -71,17 +72,18 @@ public final class HandoverPolicy {
   private long handoverNanos;
   private long nowNanos;
 
-  private record Problem(int level, long sinceNanos) {}
+  private record Problem(int severityLevel, long sinceNanos) {}
 
   /**
    * Counts consecutive handovers after which a problem of this member improved, which suggests that
    * leading causes the problem.
    *
-   * @param level the problem's severity while this member led
-   * @param times the number of such handovers
-   * @param asFollower the readiness after stepping down
+   * @param severityAsLeader the problem's severity while this member led
+   * @param handoverCount the number of such handovers
+   * @param readinessAsFollower the readiness after stepping down
    */
-  private record FutileHandoverCount(int level, int times, Readiness asFollower) {}
+  private record ProblemCausedByLeading(
+      int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
 
   /**
    * Creates a policy that starts with no recorded problems.
@@ -103,7 +105,7 @@ public final class HandoverPolicy {
   }
 
   /** Records this member's readiness and role. Call it several times a second. */
-  public void observe(MemberReadiness readiness, boolean isLeader, long now) {
+  public void recordOwnReadinessAndRole(MemberReadiness readiness, boolean isLeader, long now) {
     own = readiness.without(MemberReadiness.CLUSTER);
     nowNanos = now;
     if (isLeader != leads) {
@@ -116,8 +118,8 @@ public final class HandoverPolicy {
         (subject, its) ->
             problems.merge(
                 subject,
-                new Problem(Ranking.severity(its), now),
-                (before, next) -> before.level() == next.level() ? before : next));
+                new Problem(MemberReadinessRanking.severity(its), now),
+                (before, next) -> before.severityLevel() == next.severityLevel() ? before : next));
     if (now - handoverNanos >= 2 * STABLE.toNanos()) {
       pause.reset();
     }
@@ -129,37 +131,41 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      countFutileHandovers();
+      recordProblemsThatEasedAfterHandover();
     }
     futile.forEach(
         (subject, its) -> {
           Problem problem = problems.get(subject);
-          if (its.times() >= MAX_FUTILE_HANDOVERS
+          if (its.handoverCount() >= MAX_FUTILE_HANDOVERS
               && problem != null
-              && problem.level() == its.level()
+              && problem.severityLevel() == its.severityAsLeader()
               && leads
               && problem.sinceNanos() - roleNanos >= 0) {
-            own = own.with(subject, its.asFollower());
+            own = own.with(subject, its.readinessAsFollower());
           }
         });
   }
 
-  private void countFutileHandovers() {
+  private void recordProblemsThatEasedAfterHandover() {
     atHandover.forEach(
         (subject, before) -> {
           Problem now = problems.get(subject);
-          FutileHandoverCount earlier = futile.remove(subject);
-          if (now == null || now.level() < before.level()) {
-            int times = earlier == null || earlier.level() != before.level() ? 0 : earlier.times();
+          ProblemCausedByLeading earlier = futile.remove(subject);
+          if (now == null || now.severityLevel() < before.severityLevel()) {
+            int times =
+                earlier == null || earlier.severityAsLeader() != before.severityLevel()
+                    ? 0
+                    : earlier.handoverCount();
             futile.put(
-                subject, new FutileHandoverCount(before.level(), times + 1, own.get(subject)));
+                subject,
+                new ProblemCausedByLeading(before.severityLevel(), times + 1, own.get(subject)));
           }
         });
     atHandover.clear();
   }
 
   /** Returns whether this member, as the leader, would eventually hand over to the candidate. */
-  public boolean wouldYieldTo(MemberReadiness candidate) {
+  public boolean wouldEventuallyHandOverTo(MemberReadiness candidate) {
     return isHandoverJustified(candidate, subject -> true);
   }
 
@@ -168,7 +174,7 @@ public final class HandoverPolicy {
    * problem that has lasted for the hold-down time.
    */
   public boolean shouldHandOverNowTo(MemberReadiness candidate) {
-    return isHandoverJustified(candidate, this::hasOutlastedHoldDown);
+    return isHandoverJustified(candidate, this::hasProblemLastedForHoldDownTime);
   }
 
   /**
@@ -176,10 +182,12 @@ public final class HandoverPolicy {
    * at least the hold-down time.
    */
   public boolean couldServeMoreClients(MemberReadiness candidate) {
-    return Ranking.hasFewerOutages(candidate, own)
+    return MemberReadinessRanking.hasFewerOutages(candidate, own)
         && isHandoverJustified(
             candidate,
-            subject -> hasOutlastedHoldDown(subject) && own.get(subject).impact() == Impact.OUTAGE);
+            subject ->
+                hasProblemLastedForHoldDownTime(subject)
+                    && own.get(subject).impact() == Impact.OUTAGE);
   }
 
   /**
@@ -190,19 +198,20 @@ public final class HandoverPolicy {
    * is configured to restore sessions only on promotion is no better than a leader that is still
    * restoring them.
    *
-   * @param eligible selects the resources, such as farms, whose problems are considered
+   * @param problemFilter selects the resources, such as farms, whose problems are considered
    */
-  private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> eligible) {
-    return Ranking.isBetter(candidate, own)
+  private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> problemFilter) {
+    return MemberReadinessRanking.isBetter(candidate, own)
         && own.problems().keySet().stream()
-            .filter(subject -> doesProblemJustifyHandover(subject) && eligible.test(subject))
+            .filter(subject -> doesProblemJustifyHandover(subject) && problemFilter.test(subject))
             .anyMatch(
                 subject ->
-                    Ranking.severity(candidate.get(subject)) < Ranking.severity(own.get(subject)));
+                    MemberReadinessRanking.severity(candidate.get(subject))
+                        < MemberReadinessRanking.severity(own.get(subject)));
   }
 
-  private boolean doesProblemJustifyHandover(String subject) {
-    Readiness its = own.get(subject);
+  private boolean doesProblemJustifyHandover(String problemSubject) {
+    Readiness its = own.get(problemSubject);
     if (!vipFollowsLeader) {
       return its.impact() == Impact.NOT_REPLICATED;
     }
@@ -211,8 +220,8 @@ public final class HandoverPolicy {
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
-  private boolean hasOutlastedHoldDown(String subject) {
-    Problem problem = problems.get(subject);
+  private boolean hasProblemLastedForHoldDownTime(String problemSubject) {
+    Problem problem = problems.get(problemSubject);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }
 

@@ -1,8 +1,8 @@
 /**
- * Turns readiness into leadership decisions. Start with {@link io.ssyncd.node.readiness.Ranking},
- * which compares members; {@link io.ssyncd.node.readiness.HandoverPolicy} decides when a leader
- * hands over. Neither does I/O or reads a clock. {@code status.ReadinessMonitor} computes their
- * input.
+ * Turns readiness into leadership decisions. Start with {@link
+ * io.ssyncd.node.readiness.MemberReadinessRanking}, which compares members; {@link
+ * io.ssyncd.node.readiness.HandoverPolicy} decides when a leader hands over. Neither does I/O or
+ * reads a clock. {@code status.ReadinessMonitor} computes their input.
  *
  * <p>Members report their readiness outside the Raft log. The ranking is a strict partial order.
  *

@@ -91,13 +91,14 @@ public final class ClusterServices {
   /**
    * Returns a handler that routes other members' requests to a service by their first byte.
    *
-   * @param others handles the requests that belong to no service
+   * @param fallbackHandler handles the requests that belong to no service
    */
-  public ReplicatedLog.Questions chainRequestHandler(ReplicatedLog.Questions others) {
+  public ReplicatedLog.Questions createServiceRequestRouter(
+      ReplicatedLog.Questions fallbackHandler) {
     return (from, request) -> {
       ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);
       return targetService == null
-          ? others.answer(from, request)
+          ? fallbackHandler.answer(from, request)
           : targetService.answer(from, Arrays.copyOfRange(request, 1, request.length));
     };
   }
@@ -121,12 +122,13 @@ public final class ClusterServices {
   }
 
   /** Returns a member's total lag over all services; see {@link ClusterService#lag}. */
-  public long lag(String member) {
+  public long totalReplicationLagOf(String member) {
     return services.values().stream().mapToLong(service -> service.lag(member)).sum();
   }
 
   /** Transfers leadership, running each service's hooks before and after the transfer. */
-  public CompletableFuture<Void> transfer(ReplicatedLog raft, String successor) {
+  public CompletableFuture<Void> transferLeadershipWithServiceHooks(
+      ReplicatedLog raft, String successor) {
     return services.isEmpty()
         ? raft.transfer(successor)
         : runOnAll(service -> service.beforeTransfer(successor))

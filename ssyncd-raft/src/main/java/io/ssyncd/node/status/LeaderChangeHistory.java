@@ -43,9 +43,10 @@ public final class LeaderChangeHistory {
   /**
    * Records a leader change, or the progress of the current leader's promotion.
    *
-   * @param states returns a member's reported promotion state, or null if unknown
+   * @param stateOfMember returns a member's reported promotion state, or null if unknown
    */
-  public synchronized void update(LogStatus log, Function<String, @Nullable NodeState> states) {
+  public synchronized void recordLeaderAndPromotionProgress(
+      LogStatus log, Function<String, @Nullable NodeState> stateOfMember) {
     long now = System.nanoTime();
     String currentLeader = log.leader();
     if (currentLeader == null) {
@@ -55,7 +56,7 @@ public final class LeaderChangeHistory {
       leader = null;
       return;
     }
-    NodeState state = states.apply(currentLeader);
+    NodeState state = stateOfMember.apply(currentLeader);
     if (!currentLeader.equals(leader) || log.term() != term) {
       recordNewLeader(currentLeader, log.term(), now, state);
     }

@@ -37,7 +37,7 @@ public final class MemberStatusPublisher {
       MemberStatusPublisher.class.getPackage().getImplementationVersion();
 
   private final ReplicatedLog raft;
-  private final Supplier<PromotionState.View> promotion;
+  private final Supplier<PromotionState.PromotionSnapshot> promotion;
   private final LocalFeedRegistry feeds;
   private final LocalVipMonitor vipMonitor;
   private final DigestChecker digests;
@@ -52,7 +52,7 @@ public final class MemberStatusPublisher {
 
   public MemberStatusPublisher(
       ReplicatedLog raft,
-      Supplier<PromotionState.View> promotion,
+      Supplier<PromotionState.PromotionSnapshot> promotion,
       LocalFeedRegistry feeds,
       LocalVipMonitor vipMonitor,
       DigestChecker digests,
@@ -85,13 +85,13 @@ public final class MemberStatusPublisher {
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
-            purged.lastCompactedPurgeIndex(),
+            purged.indexOfLastPurgeErasedFromDisk(),
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStates(),
             services.statusMessages(),
             readiness,
-            presentOptionalFeatures(),
+            optionalSetupFeaturesOfThisHost(),
             RELEASE));
   }
 
@@ -99,7 +99,7 @@ public final class MemberStatusPublisher {
    * Republishes the last status message, marked as unavailable, while the node thread is stalled.
    * Thread-safe. The next {@link #publish()} replaces that message.
    */
-  public synchronized void publishStalled() {
+  public synchronized void publishThatNodeThreadIsStalled() {
     MemberStatusMessage message = last;
     if (message == null) {
       return;
@@ -137,7 +137,7 @@ public final class MemberStatusPublisher {
     }
   }
 
-  private Set<String> presentOptionalFeatures() {
+  private Set<String> optionalSetupFeaturesOfThisHost() {
     return feeds.activeFeeds().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)

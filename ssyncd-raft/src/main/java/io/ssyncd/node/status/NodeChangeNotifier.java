@@ -20,7 +20,7 @@ public final class NodeChangeNotifier {
   private static final Logger log = LoggerFactory.getLogger(NodeChangeNotifier.class);
 
   private final ReplicatedLog raft;
-  private final Supplier<PromotionState.View> promotion;
+  private final Supplier<PromotionState.PromotionSnapshot> promotion;
   private final Duration quorumGracePeriod;
   private final List<NodeChange.Listener> listeners;
   private @Nullable NodeState reportedState;
@@ -33,7 +33,7 @@ public final class NodeChangeNotifier {
    */
   public NodeChangeNotifier(
       ReplicatedLog raft,
-      Supplier<PromotionState.View> promotion,
+      Supplier<PromotionState.PromotionSnapshot> promotion,
       Duration quorumGracePeriod,
       List<NodeChange.Listener> listeners) {
     this.raft = raft;
@@ -73,7 +73,7 @@ public final class NodeChangeNotifier {
   }
 
   private void notifyListeners(NodeChange.What what, @Nullable NodeState previous) {
-    PromotionState.View view = promotion.get();
+    PromotionState.PromotionSnapshot view = promotion.get();
     LogStatus status = raft.status();
     NodeChange change =
         new NodeChange(

@@ -97,9 +97,9 @@ public final class NodeStatusAssembler {
 
   public NodeStatus currentStatus() {
     LogStatus log = raft.status();
-    PromotionState.View view = promotion.view();
+    PromotionState.PromotionSnapshot view = promotion.stateSnapshot();
     List<NodeStatus.MemberStatus> all =
-        members.status(log, view.state(), readiness.reportedReadiness());
+        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
     DigestReport compared = digests.latestReport();
     return new NodeStatus(
         config.name(),
@@ -188,9 +188,9 @@ public final class NodeStatusAssembler {
 
   private List<Warning> warnings(
       LogStatus log,
-      PromotionState.View view,
+      PromotionState.PromotionSnapshot view,
       List<NodeStatus.MemberStatus> all,
-      DigestReport compared) {
+      DigestReport digestComparison) {
     List<Warning> warnings = new ArrayList<>(config.warnings());
     addTwoVotersWarning(warnings);
     String outside = raft.outside();
@@ -207,7 +207,7 @@ public final class NodeStatusAssembler {
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addLatePromotionWarning(view, warnings);
     warnings.addAll(members.warnings(all));
-    Warning differ = DigestChecker.digestMismatchWarning(compared);
+    Warning differ = DigestChecker.digestMismatchWarning(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }
@@ -277,8 +277,9 @@ public final class NodeStatusAssembler {
     }
   }
 
-  private void addLatePromotionWarning(PromotionState.View view, List<Warning> warnings) {
-    boolean promoting = view.leads() && !view.verified() && !config.witness();
+  private void addLatePromotionWarning(
+      PromotionState.PromotionSnapshot view, List<Warning> warnings) {
+    boolean promoting = view.leads() && !view.allRecordsRestored() && !config.witness();
     long age = System.nanoTime() - view.electedNanos();
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();

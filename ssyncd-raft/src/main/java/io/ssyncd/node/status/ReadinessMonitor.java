@@ -44,9 +44,10 @@ public final class ReadinessMonitor {
   private final NodeConfig config;
   private final Inputs inputs;
   private volatile NodeConfig.Materialise standbySyncConfig;
-  private volatile Result result;
+  private volatile ComputedReadiness result;
 
-  private record Result(MemberReadiness own, MemberReadiness reported, long atNanos) {}
+  private record ComputedReadiness(
+      MemberReadiness own, MemberReadiness reported, long computedAtNanos) {}
 
   /**
    * The components from which this member's failover readiness is computed.
@@ -62,7 +63,7 @@ public final class ReadinessMonitor {
       UnrestorableRecordsCheck unrestorableRecords,
       ClusterServices services,
       ClusterMemberView members,
-      Supplier<PromotionState.View> promotion,
+      Supplier<PromotionState.PromotionSnapshot> promotion,
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,
@@ -78,7 +79,7 @@ public final class ReadinessMonitor {
             Map.of(
                 MemberReadiness.DAEMON,
                 Readiness.catchingUp("the daemon is starting", 0, Duration.ZERO)));
-    this.result = new Result(first, first, System.nanoTime());
+    this.result = new ComputedReadiness(first, first, System.nanoTime());
   }
 
   /** Applies a reloaded configuration. */
@@ -99,8 +100,8 @@ public final class ReadinessMonitor {
    * cluster-wide problems.
    */
   public MemberReadiness reportedReadiness() {
-    Result last = result;
-    return System.nanoTime() - last.atNanos() < MAX_AGE.toNanos()
+    ComputedReadiness last = result;
+    return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
         ? last.reported()
         : last.reported()
             .with(MemberReadiness.DAEMON, Readiness.notReady("the daemon's main loop is stalled"));
@@ -132,8 +133,8 @@ public final class ReadinessMonitor {
         MemberReadiness.CLUSTER,
         connectivityReadiness()
             .worseOf(leads ? ingestReadiness() : Readiness.READY)
-            .worseOf(forwardedSessionsReadiness(now)));
-    result = new Result(own, MemberReadiness.of(subjects), now);
+            .worseOf(checkSessionForwardingBacklog(now)));
+    result = new ComputedReadiness(own, MemberReadiness.of(subjects), now);
   }
 
   private static void addSubjectUnlessReady(
@@ -167,16 +168,17 @@ public final class ReadinessMonitor {
                   inputs.table(),
                   local.sink().countRecordsBelongingInSink(counts),
                   nowNanos);
-      subjects.put(WarningSubjects.ofFeed(feed), own.worseOf(checkForMissingSetupFeatures(local)));
+      subjects.put(
+          WarningSubjects.ofFeed(feed), own.worseOf(checkHostHasSameSetupFeaturesAsPeers(local)));
     }
   }
 
-  private Readiness checkForMissingSetupFeatures(LocalFeed local) {
+  private Readiness checkHostHasSameSetupFeaturesAsPeers(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerWithFeatureThisHostNeeds(part.getKey());
+              : inputs.members().findPeerShowingFeatureIsRequired(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -208,7 +210,7 @@ public final class ReadinessMonitor {
    * Returns "catching up" while sessions that were created on a standby have not reached the
    * leader's proxy or kernel.
    */
-  private Readiness forwardedSessionsReadiness(long nowNanos) {
+  private Readiness checkSessionForwardingBacklog(long nowNanos) {
     // A leader that runs ssyncd 1.0.0 never accepts sessions from standbys. With such a leader,
     // sessions that wait to be forwarded do not count as a readiness problem.
     boolean leaderMerges =

@@ -47,23 +47,23 @@ public final class TrackPolicy {
    * Returns whether the local replica has been written to Pound and the kernel, and no other member
    * has led since.
    */
-  boolean isReplicaWritten() {
+  boolean isLocalReplicaRestored() {
     return replicaWritten;
   }
 
   /**
    * Returns the track file value for this member's role and quorum state.
    *
-   * @param uncommitted whether this member served without a quorum and may have unreplicated
-   *     sessions
-   * @param otherHasUncommitted whether another member has such sessions and is about to become
-   *     leader
+   * @param hasUnreplicatedSessions whether this member served without a quorum and may have
+   *     unreplicated sessions
+   * @param peerHasUnreplicatedSessions whether another member has such sessions and is about to
+   *     become leader
    */
   TrackValue trackValueForRoleAndQuorum(
-      PromotionState.View view,
+      PromotionState.PromotionSnapshot view,
       LogStatus status,
-      boolean uncommitted,
-      boolean otherHasUncommitted,
+      boolean hasUnreplicatedSessions,
+      boolean peerHasUnreplicatedSessions,
       long nowNanos) {
     if (witness) {
       return new TrackValue(TrackFile.NOT_READY, "a witness does not serve clients");
@@ -77,7 +77,7 @@ public final class TrackPolicy {
       // becoming outdated.
       replicaWritten = false;
     }
-    replicaWritten |= view.verified();
+    replicaWritten |= view.allRecordsRestored();
     boolean noQuorum = !status.quorum();
     quorumLostNanos =
         !noQuorum ? null : quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
@@ -86,14 +86,14 @@ public final class TrackPolicy {
           TrackFile.DEGRADED,
           "there is no quorum, but records were restored from the local replica");
     }
-    if (uncommitted && !view.verified()) {
+    if (hasUnreplicatedSessions && !view.allRecordsRestored()) {
       // Keep the VIP here, because this host has the newest sessions.
       return new TrackValue(
           TrackFile.DEGRADED,
           "this member served clients without a quorum and is waiting to become leader");
     }
     if (view.leads()) {
-      return leaderValue(view, otherHasUncommitted, nowNanos);
+      return trackValueForLeader(view, peerHasUnreplicatedSessions, nowNanos);
     }
     boolean waited = quorumLostNanos != null && nowNanos - quorumLostNanos >= deadline.toNanos();
     return waited
@@ -121,24 +121,25 @@ public final class TrackPolicy {
    * problems. A leader with problems normally gets {@link TrackFile#DEGRADED}. That value is still
    * above every follower's, so the best member gets the VIP even if no member is ready.
    *
-   * @param yielding whether this leader lacks the VIP and is about to hand leadership to a better
-   *     member. Such a leader does not take the VIP until {@code promotion.deadline} has passed.
+   * @param aboutToHandOver whether this leader lacks the VIP and is about to hand leadership to a
+   *     better member. Such a leader does not take the VIP until {@code promotion.deadline} has
+   *     passed.
    */
   TrackValue adjustForReadiness(
-      TrackValue now,
+      TrackValue baseValue,
       MemberReadiness own,
       ReadinessRank rank,
-      boolean yielding,
-      PromotionState.View view,
+      boolean aboutToHandOver,
+      PromotionState.PromotionSnapshot view,
       long nowNanos) {
     if (own.problems().isEmpty()) {
-      return now;
+      return baseValue;
     }
     String problems = own.describe();
-    TrackValue adjusted = now;
-    if (now.value() == TrackFile.READY) {
+    TrackValue adjusted = baseValue;
+    if (baseValue.value() == TrackFile.READY) {
       adjusted =
-          yielding && !isPastDeadline(view, nowNanos)
+          aboutToHandOver && !isPastPromotionDeadline(view, nowNanos)
               ? notReadyTrackValue("leadership is about to move to another member; " + problems)
               : new TrackValue(TrackFile.DEGRADED, "this leader is not ready; " + problems);
     }
@@ -162,16 +163,19 @@ public final class TrackPolicy {
    * Lowers the track file value while the cluster has no records and another host may be serving
    * clients, so that this host does not take the VIP from that host.
    *
-   * @param possibleServer describes the member that may have unreplicated sessions; null if there
-   *     is none
+   * @param possiblyServingPeer describes the member that may have unreplicated sessions; null if
+   *     there is none
    */
-  TrackValue adjustForEmptyCluster(
-      TrackValue now, @Nullable String possibleServer, PromotionState.View view, long nowNanos) {
-    if (possibleServer == null || now.value() <= TrackFile.NOT_READY) {
-      return now;
+  TrackValue lowerWhileClusterHasNoRecords(
+      TrackValue baseValue,
+      @Nullable String possiblyServingPeer,
+      PromotionState.PromotionSnapshot view,
+      long nowNanos) {
+    if (possiblyServingPeer == null || baseValue.value() <= TrackFile.NOT_READY) {
+      return baseValue;
     }
-    String why = "the replicated state is still empty, and " + possibleServer;
-    return isPastDeadline(view, nowNanos)
+    String why = "the replicated state is still empty, and " + possiblyServingPeer;
+    return isPastPromotionDeadline(view, nowNanos)
         ? new TrackValue(TrackFile.NOT_READY, why)
         : notReadyTrackValue(why);
   }
@@ -180,18 +184,20 @@ public final class TrackPolicy {
    * Appends a caveat to the reason without changing the track value. Returns the input if the
    * caveat is null.
    */
-  static TrackValue withCaveat(TrackValue now, @Nullable String caveat) {
-    return caveat == null ? now : new TrackValue(now.value(), now.why() + ", but " + caveat);
+  static TrackValue appendCaveatToReason(TrackValue trackValue, @Nullable String caveat) {
+    return caveat == null
+        ? trackValue
+        : new TrackValue(trackValue.value(), trackValue.why() + ", but " + caveat);
   }
 
-  private boolean isPastDeadline(PromotionState.View view, long nowNanos) {
+  private boolean isPastPromotionDeadline(PromotionState.PromotionSnapshot view, long nowNanos) {
     return nowNanos - view.electedNanos() >= deadline.toNanos();
   }
 
-  private TrackValue leaderValue(
-      PromotionState.View view, boolean otherHasUncommitted, long nowNanos) {
-    boolean late = isPastDeadline(view, nowNanos);
-    if (view.verified() && (late || !otherHasUncommitted)) {
+  private TrackValue trackValueForLeader(
+      PromotionState.PromotionSnapshot view, boolean peerHasUnreplicatedSessions, long nowNanos) {
+    boolean late = isPastPromotionDeadline(view, nowNanos);
+    if (view.allRecordsRestored() && (late || !peerHasUnreplicatedSessions)) {
       return new TrackValue(
           TrackFile.READY, "this member is the leader and has finished its promotion");
     }
@@ -201,7 +207,7 @@ public final class TrackPolicy {
           "promotion.deadline has passed, and records are still being restored to Pound or the"
               + " kernel");
     }
-    if (view.verified()) {
+    if (view.allRecordsRestored()) {
       return notReadyTrackValue(
           "a member that served clients without a quorum is about to become leader");
     }

@@ -15,7 +15,7 @@ import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.SuccessorSelector;
-import io.ssyncd.node.readiness.Ranking;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.VipWatch;
@@ -45,7 +45,7 @@ public final class TrackUpdater {
 
   private final ReplicatedLog raft;
   private final NodeLoop writer;
-  private final Supplier<PromotionState.View> promotion;
+  private final Supplier<PromotionState.PromotionSnapshot> promotion;
   private final Supplier<MemberReadiness> readiness;
   private final LocalFeedRegistry feeds;
   private final SuccessorSelector successors;
@@ -59,7 +59,7 @@ public final class TrackUpdater {
   private final String self;
   private final boolean vipFollowsLeader;
   private final MaintenanceModeFlag maintenanceMode;
-  private final VipHold hold;
+  private final FormerLeaderVipRetention hold;
   private final VipHolderHandover vipHolderHandover;
   private volatile boolean holding;
   private volatile boolean stalled;
@@ -72,7 +72,7 @@ public final class TrackUpdater {
       MaintenanceModeFlag maintenanceMode,
       ReplicatedLog raft,
       NodeLoop writer,
-      Supplier<PromotionState.View> promotion,
+      Supplier<PromotionState.PromotionSnapshot> promotion,
       Supplier<MemberReadiness> readiness,
       LocalFeedRegistry feeds,
       LocalVipMonitor vipMonitor,
@@ -99,7 +99,7 @@ public final class TrackUpdater {
     this.self = config.name();
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.maintenanceMode = maintenanceMode;
-    this.hold = new VipHold(config.promotion().deadline());
+    this.hold = new FormerLeaderVipRetention(config.promotion().deadline());
     this.vipHolderHandover = vipHolderHandover;
     int notReady = TrackFile.trackValueWhenNotReady(config.promotion().gate());
     IntSupplier atEnd = () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : notReady;
@@ -122,8 +122,8 @@ public final class TrackUpdater {
    * Returns whether the local replica has been written to Pound and the kernel, and no other member
    * has led since.
    */
-  public boolean isReplicaWritten() {
-    return policy.isReplicaWritten();
+  public boolean isLocalReplicaRestored() {
+    return policy.isLocalReplicaRestored();
   }
 
   /**
@@ -133,7 +133,7 @@ public final class TrackUpdater {
   public void start(Duration interval) {
     if (track != null) {
       recomputeTrackFileValue();
-      awaitFirstWrite(CompletableFuture.runAsync(this::writeTrackFile, writer::execute));
+      awaitFirstTrackFileWrite(CompletableFuture.runAsync(this::writeTrackFile, writer::execute));
       writer.scheduleRepeating(interval, this::writeTrackFile);
     }
   }
@@ -142,7 +142,7 @@ public final class TrackUpdater {
    * Waits for the first write with a timeout, so that a hung disk does not block startup. {@link
    * TrackFile#warning} reports such a disk.
    */
-  private static void awaitFirstWrite(CompletableFuture<Void> write) {
+  private static void awaitFirstTrackFileWrite(CompletableFuture<Void> write) {
     try {
       write.get(FIRST_WRITE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
@@ -167,19 +167,21 @@ public final class TrackUpdater {
 
   /** Recomputes the track value, and writes the track file if the value has changed. */
   public void recomputeTrackFileValue() {
-    PromotionState.View view = promotion.get();
+    PromotionState.PromotionSnapshot view = promotion.get();
     long nanos = System.nanoTime();
     TrackPolicy.TrackValue now =
         policy.trackValueForRoleAndQuorum(
             view,
             raft.status(),
             uncommitted.getAsBoolean(),
-            members.hasAnyServedWithoutQuorum(),
+            members.hasAnyPeerServedClientsWithoutQuorum(),
             nanos);
     MemberReadiness own = readiness.get();
     boolean yielding = transfers.isHandoverImminent() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
-    now = policy.adjustForEmptyCluster(now, describePossibleServingMember(), view, nanos);
+    now =
+        policy.lowerWhileClusterHasNoRecords(
+            now, describePeerThatMayBeServingClients(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Keep the track value READY (100) only if the last writes to Pound and the kernel left no
       // records missing. This needs its own check, because the member's readiness does not cover a
@@ -187,7 +189,7 @@ public final class TrackUpdater {
       String refused = feeds.describeMissingRecords();
       now =
           refused == null
-              ? TrackPolicy.withCaveat(now, describeLimitationOfReadyLeader())
+              ? TrackPolicy.appendCaveatToReason(now, describeWhyLeaderMayLackSessions())
               : new TrackPolicy.TrackValue(TrackFile.DEGRADED, refused);
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
@@ -216,16 +218,17 @@ public final class TrackUpdater {
     if (transfers.canAnotherMemberServeMoreClients()) {
       return TrackPolicy.ReadinessRank.SERVES_FEWER_CLIENTS;
     }
-    return successors.hasSuccessorWithAcceptableReadiness(other -> Ranking.isBetter(other, own))
+    return successors.hasSuccessorWithAcceptableReadiness(
+            other -> MemberReadinessRanking.isBetter(other, own))
         ? TrackPolicy.ReadinessRank.BEHIND
         : TrackPolicy.ReadinessRank.BEST;
   }
 
   /** Adjusts the track file value so that a change of leader moves the VIP at most once. */
   private TrackPolicy.TrackValue adjustForHandover(
-      TrackPolicy.TrackValue own, PromotionState.View view, long nanos) {
+      TrackPolicy.TrackValue baseValue, PromotionState.PromotionSnapshot view, long nowNanos) {
     VipWatch vip = vipMonitor.vipWatch();
-    if (own.value() >= TrackFile.DEGRADED) {
+    if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
       if (vipHolderHandover.mustLeaveVipWithCurrentHolder(view, vip)) {
         return new TrackPolicy.TrackValue(
@@ -234,19 +237,21 @@ public final class TrackUpdater {
                 + " holder may still be healthy");
       }
       hold.allowKeepingVipAfterStepDown();
-      return own;
+      return baseValue;
     }
-    VipHold.VipLocation where =
+    FormerLeaderVipRetention.VipLocation where =
         vip.holdsVip()
-            ? VipHold.VipLocation.HERE
-            : vip.mayHoldVip() ? VipHold.VipLocation.UNKNOWN : VipHold.VipLocation.ELSEWHERE;
+            ? FormerLeaderVipRetention.VipLocation.HERE
+            : vip.mayHoldVip()
+                ? FormerLeaderVipRetention.VipLocation.UNKNOWN
+                : FormerLeaderVipRetention.VipLocation.ELSEWHERE;
     holding =
         hold.shouldKeepVip(
-            where, !transfers.canAnotherMemberServeMoreClients(), isSuccessorPromoted(), nanos);
+            where, !transfers.canAnotherMemberServeMoreClients(), isSuccessorPromoted(), nowNanos);
     return holding
         ? new TrackPolicy.TrackValue(
             TrackFile.DEGRADED, "this member is keeping the VIP until the next leader takes it")
-        : own;
+        : baseValue;
   }
 
   private boolean isSuccessorPromoted() {
@@ -268,7 +273,7 @@ public final class TrackUpdater {
    * value is high enough to keep the VIP, and the VIP is not known to be elsewhere. Unlike {@link
    * #isKeepingVipForSuccessor}, this can also be true during an election.
    */
-  public boolean mayHoldVipWithHighPriority() {
+  public boolean hasHighVrrpPriorityAndMayHoldVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 
@@ -282,9 +287,9 @@ public final class TrackUpdater {
    * value does not put keepalived into FAULT state, so the VIP stays if no other member can take
    * it. Called on the thread that detects stalls.
    */
-  public void setStalled(boolean now) {
-    if (stalled != now) {
-      stalled = now;
+  public void setNodeThreadStalled(boolean isStalled) {
+    if (stalled != isStalled) {
+      stalled = isStalled;
       writer.execute(this::writeTrackFile);
     }
   }
@@ -303,12 +308,12 @@ public final class TrackUpdater {
    * Returns null if the cluster has records, if this host may be serving the clients itself, or if
    * no other member can be serving them.
    */
-  private @Nullable String describePossibleServingMember() {
+  private @Nullable String describePeerThatMayBeServingClients() {
     boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();
     if (served || !table.counts().isEmpty()) {
       return null;
     }
-    if (members.hasAnyServedWithoutQuorum()) {
+    if (members.hasAnyPeerServedClientsWithoutQuorum()) {
       return "another member has served clients and must become leader first to replicate its"
           + " sessions";
     }
@@ -322,7 +327,7 @@ public final class TrackUpdater {
         : "without a quorum, this member cannot tell which member serves clients";
   }
 
-  private @Nullable String describeLimitationOfReadyLeader() {
+  private @Nullable String describeWhyLeaderMayLackSessions() {
     String left = unrestorableRecords.describeUnrestorableRecords();
     if (left != null) {
       return "this member does not restore " + left;
@@ -334,7 +339,7 @@ public final class TrackUpdater {
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */
-  public int writtenValue() {
+  public int currentTrackFileValue() {
     return track == null ? TrackFile.NOT_READY : currentValue.value();
   }
 

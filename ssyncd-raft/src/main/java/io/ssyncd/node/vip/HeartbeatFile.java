@@ -55,7 +55,7 @@ public final class HeartbeatFile {
       return;
     }
     try {
-      NumberFile.replace(file, readUptimeCentiseconds());
+      SingleNumberFileWriter.replace(file, readUptimeCentiseconds());
       failing = false;
     } catch (IOException e) {
       if (!failing) {

@@ -145,19 +145,19 @@ public final class TrackFile {
         if (Files.isSymbolicLink(stoppedFile) && Strangers.link(stoppedFile).isEmpty()) {
           Files.writeString(stoppedFile, exitValue + "\n", StandardCharsets.US_ASCII);
         } else {
-          NumberFile.replace(stoppedFile, exitValue);
+          SingleNumberFileWriter.replace(stoppedFile, exitValue);
         }
         stoppedFileValue = exitValue;
       }
       boolean created = !Files.exists(file);
-      NumberFile.replace(file, value);
+      SingleNumberFileWriter.replace(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
         // Write the file a second time before clearing the warning about a failed write. The first
         // write only re-created the deleted file, which can succeed even on a full disk by reusing
         // the freed block. Replacing an existing file needs a second block, so success shows that
         // the disk has free space again.
-        NumberFile.replace(file, value);
+        SingleNumberFileWriter.replace(file, value);
       }
       warning = null;
     } catch (IOException e) {

@@ -61,18 +61,19 @@ final class VipBlockerDetector {
    * Returns why this host cannot get the VIP, or null if no problem is known.
    *
    * @param trackValue the number that ssyncd wrote to keepalived's track file
-   * @param obstacle the problem that {@link KeepalivedHealthProbe} found, such as a hung
+   * @param healthProbeProblem the problem that {@link KeepalivedHealthProbe} found, such as a hung
    *     keepalived, or null
    */
   @Nullable String findReasonHostCannotGetVip(
-      int trackValue, @Nullable String obstacle, long nowNanos) {
-    String stopped = states.areAllIn(VrrpState.STOP) ? NOT_RUNNING : null;
-    String known = obstacle != null ? obstacle : stopped;
-    boolean blocked = host.hasHeldLongEnough(known != null, nowNanos);
+      int trackValue, @Nullable String healthProbeProblem, long nowNanos) {
+    String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
+    String known = healthProbeProblem != null ? healthProbeProblem : stopped;
+    boolean blocked = host.hasBeenTrueLongEnough(known != null, nowNanos);
     boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
     faulted =
-        fault.hasHeldLongEnough(
-            unexplained && states.areAllIn(VrrpState.FAULT, VrrpState.STOP), nowNanos);
+        fault.hasBeenTrueLongEnough(
+            unexplained && states.areAllInstancesInStates(VrrpState.FAULT, VrrpState.STOP),
+            nowNanos);
     if (!usesPriority || !states.allInstancesHavePriorityOne()) {
       lowestSeenNanos = null;
     } else if (trackValue != TrackFile.CANNOT_SERVE_ALL) {
@@ -80,7 +81,7 @@ final class VipBlockerDetector {
     }
     boolean isLowest =
         lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
-    boolean outranked = lowest.hasHeldLongEnough(isLowest, nowNanos);
+    boolean outranked = lowest.hasBeenTrueLongEnough(isLowest, nowNanos);
     if (blocked) {
       return known;
     }
@@ -105,10 +106,10 @@ final class VipBlockerDetector {
       this.minDuration = minDuration;
     }
 
-    boolean hasHeldLongEnough(boolean holds, long nowNanos) {
+    boolean hasBeenTrueLongEnough(boolean conditionIsTrue, long nowNanos) {
       long since = sinceNanos == null ? nowNanos : sinceNanos;
-      sinceNanos = holds ? since : null;
-      return holds && nowNanos - since >= minDuration.toNanos();
+      sinceNanos = conditionIsTrue ? since : null;
+      return conditionIsTrue && nowNanos - since >= minDuration.toNanos();
     }
   }
 }

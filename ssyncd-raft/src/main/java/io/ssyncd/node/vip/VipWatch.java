@@ -58,7 +58,7 @@ public final class VipWatch {
     }
 
     /** The implementation that reads the real network state from the kernel. */
-    HostNetworkState KERNEL = new KernelHost();
+    HostNetworkState KERNEL = new KernelNetworkState();
   }
 
   /**
@@ -127,7 +127,7 @@ public final class VipWatch {
     if (!addresses.isEmpty()) {
       updateLocationFromInterfaces();
     } else if (states != null) {
-      updateLocationFromVrrpState(states.isAnyMaster());
+      updateLocationFromVrrpState(states.isMasterOfAnyInstance());
     }
     if (before != location) {
       log.info("This host {} the VIP.", location == Location.HERE ? "holds" : "does not hold");

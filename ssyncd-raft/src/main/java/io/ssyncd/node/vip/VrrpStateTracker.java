@@ -144,7 +144,7 @@ final class VrrpStateTracker {
    * Returns whether this host is the master of any monitored instance, or null if keepalived has
    * not reported yet.
    */
-  synchronized @Nullable Boolean isAnyMaster() {
+  synchronized @Nullable Boolean isMasterOfAnyInstance() {
     return !anyReported ? null : lastStates.values().stream().anyMatch(VrrpState::isMaster);
   }
 
@@ -156,7 +156,7 @@ final class VrrpStateTracker {
    * Returns whether every instance is in one of the given states. Returns false if no instance is
    * known.
    */
-  synchronized boolean areAllIn(VrrpState... states) {
+  synchronized boolean areAllInstancesInStates(VrrpState... states) {
     return !lastStates.isEmpty() && List.of(states).containsAll(lastStates.values());
   }
 

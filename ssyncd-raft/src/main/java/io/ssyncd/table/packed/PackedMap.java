@@ -161,7 +161,7 @@ public final class PackedMap {
 
   private byte[] copyIfShared(byte[] segment) {
     long generation = viewGeneration.get();
-    return PackedSegment.generation(segment) == generation
+    return PackedSegment.copyOnWriteGeneration(segment) == generation
         ? segment
         : PackedSegment.copy(segment, generation);
   }

@@ -31,31 +31,32 @@ final class PackedSegment {
   /**
    * Allocates an empty segment.
    *
-   * @param records the number of records to reserve space for
-   * @param length the total length of those records in bytes
+   * @param recordCapacity the number of records to reserve space for
+   * @param totalRecordBytes the total length of those records in bytes
    */
-  static byte[] allocate(long generation, int records, int length) {
-    byte[] segment = new byte[addSpareCapacity(SLOTS_AT + records * SLOT_BYTES + length)];
-    LONG.set(segment, 0, generation);
+  static byte[] allocate(long copyOnWriteGeneration, int recordCapacity, int totalRecordBytes) {
+    byte[] segment =
+        new byte[addSpareCapacity(SLOTS_AT + recordCapacity * SLOT_BYTES + totalRecordBytes)];
+    LONG.set(segment, 0, copyOnWriteGeneration);
     return segment;
   }
 
   /** Adds one sixth to the needed size, so that not every insert reallocates the segment. */
-  private static int addSpareCapacity(int needed) {
-    return needed + needed / 6;
+  private static int addSpareCapacity(int neededBytes) {
+    return neededBytes + neededBytes / 6;
   }
 
   /**
    * Returns the copy-on-write generation in which the segment was created; see {@link
    * PackedMap#view}.
    */
-  static long generation(byte[] segment) {
+  static long copyOnWriteGeneration(byte[] segment) {
     return (long) LONG.get(segment, 0);
   }
 
-  static byte[] copy(byte[] segment, long generation) {
+  static byte[] copy(byte[] segment, long copyOnWriteGeneration) {
     byte[] copy = segment.clone();
-    LONG.set(copy, 0, generation);
+    LONG.set(copy, 0, copyOnWriteGeneration);
     return copy;
   }
 
@@ -74,9 +75,10 @@ final class PackedSegment {
         : (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
   }
 
-  private static void writeSlot(byte[] segment, int recordIndex, int hash, int end) {
-    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES, hash);
-    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES, end);
+  private static void writeSlot(
+      byte[] segment, int recordIndex, int keyHash, int distanceFromArrayEnd) {
+    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES, keyHash);
+    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES, distanceFromArrayEnd);
   }
 
   static int recordOffset(byte[] segment, int recordIndex) {
@@ -116,24 +118,24 @@ final class PackedSegment {
         && recordStartsWith(segment, recordIndex, other, length);
   }
 
-  static byte[] add(byte[] segment, int hash, byte[] from, int at, int length) {
+  static byte[] add(byte[] segment, int hash, byte[] from, int sourceOffset, int length) {
     int count = recordCount(segment);
     int end = usedBytes(segment) + length;
     byte[] to = resizeToFit(segment, count + 1, end);
     writeSlot(to, count, hash, end);
     INT.set(to, COUNT_AT, count + 1);
-    System.arraycopy(from, at, to, to.length - end, length);
+    System.arraycopy(from, sourceOffset, to, to.length - end, length);
     return to;
   }
 
-  static byte[] replace(byte[] segment, int recordIndex, byte[] by, int length) {
+  static byte[] replace(byte[] segment, int recordIndex, byte[] newRecord, int length) {
     int growthBytes = length - recordLength(segment, recordIndex);
     byte[] to =
         growthBytes > 0
             ? resizeToFit(segment, recordCount(segment), usedBytes(segment) + growthBytes)
             : segment;
     resizeRecord(to, recordIndex, growthBytes);
-    System.arraycopy(by, 0, to, recordOffset(to, recordIndex), length);
+    System.arraycopy(newRecord, 0, to, recordOffset(to, recordIndex), length);
     return growthBytes < 0 ? resizeToFit(to, recordCount(to), usedBytes(to)) : to;
   }
 
@@ -150,13 +152,14 @@ final class PackedSegment {
    * Changes a record's length by the given number of bytes, and shifts the later records
    * accordingly.
    */
-  private static void resizeRecord(byte[] segment, int recordIndex, int by) {
-    if (by != 0) {
+  private static void resizeRecord(byte[] segment, int recordIndex, int deltaBytes) {
+    if (deltaBytes != 0) {
       int first = segment.length - usedBytes(segment);
       System.arraycopy(
-          segment, first, segment, first - by, recordOffset(segment, recordIndex) - first);
+          segment, first, segment, first - deltaBytes, recordOffset(segment, recordIndex) - first);
       for (int i = recordIndex; i < recordCount(segment); i++) {
-        writeSlot(segment, i, keyHashAt(segment, i), recordDistanceFromArrayEnd(segment, i) + by);
+        writeSlot(
+            segment, i, keyHashAt(segment, i), recordDistanceFromArrayEnd(segment, i) + deltaBytes);
       }
     }
   }

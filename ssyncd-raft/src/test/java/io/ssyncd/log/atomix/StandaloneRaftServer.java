@@ -168,7 +168,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             ThreadModel.SHARED_THREAD_POOL.factory(
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
-            new GuardedLogWriter.Dependencies(
+            new GuardedLogWriter.LogWriteComponents(
                 new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
                 end,
                 ledger,

@@ -7,7 +7,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LoopbackCluster;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.node.leader.LeaseKeeper;
+import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -36,7 +36,8 @@ class LeaderTermTest {
   void leaseIsRenewedWhileAQuorumResponds() {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a");
         NodeLoop loop = new NodeLoop("node")) {
-      LeaseKeeper keeper = new LeaseKeeper(cluster.log("a"), loop, Duration.ofSeconds(60));
+      LeaderLeaseRenewer keeper =
+          new LeaderLeaseRenewer(cluster.log("a"), loop, Duration.ofSeconds(60));
       LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
       keeper.tick(WITHOUT_QUORUM, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
@@ -56,12 +57,12 @@ class LeaderTermTest {
       cluster.elect("a");
       // With a lease duration of zero, every tick is late and makes the lease keeper suspect a
       // process pause.
-      LeaseKeeper keeper = new LeaseKeeper(log, loop, Duration.ZERO);
+      LeaderLeaseRenewer keeper = new LeaderLeaseRenewer(log, loop, Duration.ZERO);
       LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
       keeper.tick(LEADING, leaderTerm);
       keeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
-      LeaseKeeper longLeaseKeeper = new LeaseKeeper(log, loop, Duration.ofMillis(50));
+      LeaderLeaseRenewer longLeaseKeeper = new LeaderLeaseRenewer(log, loop, Duration.ofMillis(50));
       await().pollDelay(Duration.ofMillis(80)).until(() -> true);
       longLeaseKeeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();

@@ -81,7 +81,8 @@ class ProposerTest {
     cluster.loseProposals("a", 3);
     AtomicInteger attempts = new AtomicInteger();
     CompletableFuture<?> open =
-        proposer.proposeWhile(() -> attempts.incrementAndGet() <= 3, "it", startFeedEntry("f1"));
+        proposer.proposeAndRetryWhile(
+            () -> attempts.incrementAndGet() <= 3, "it", startFeedEntry("f1"));
     assertThat(open).failsWithin(AWAIT_TIMEOUT);
     assertThat(open).isCancelled();
     byte[] next = startFeedEntry("f2");

@@ -222,8 +222,8 @@ class LocalFeedTest {
       LocalFeed first = failingFeed(F1);
       LocalFeed second = failingFeed(Feed.RECENT);
       for (int i = 0; i < 3; i++) {
-        assertThat(first.sink().pollEmptiedScopes()).isEmpty();
-        assertThat(second.sink().pollEmptiedScopes()).isEmpty();
+        assertThat(first.sink().pollScopesFlushedByOtherPrograms()).isEmpty();
+        assertThat(second.sink().pollScopesFlushedByOtherPrograms()).isEmpty();
       }
       assertThat(appender.list)
           .extracting(ILoggingEvent::getFormattedMessage)

@@ -1,12 +1,12 @@
 package io.ssyncd.node.readiness;
 
 import static io.ssyncd.node.Readiness.READY;
-import static io.ssyncd.node.readiness.RankingTest.ALL;
-import static io.ssyncd.node.readiness.RankingTest.DEAD;
-import static io.ssyncd.node.readiness.RankingTest.DEAF;
-import static io.ssyncd.node.readiness.RankingTest.FILLING;
-import static io.ssyncd.node.readiness.RankingTest.GOOD;
-import static io.ssyncd.node.readiness.RankingTest.member;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.ALL;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.DEAD;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.DEAF;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.FILLING;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.GOOD;
+import static io.ssyncd.node.readiness.MemberReadinessRankingTest.member;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.MemberReadiness;
@@ -27,28 +27,28 @@ class HandoverPolicyTest {
 
   private static HandoverPolicy leaderWith(MemberReadiness own, boolean clientsFollow) {
     HandoverPolicy policy = policy(clientsFollow);
-    policy.observe(own, true, 0);
-    policy.observe(own, true, SECOND);
+    policy.recordOwnReadinessAndRole(own, true, 0);
+    policy.recordOwnReadinessAndRole(own, true, SECOND);
     return policy;
   }
 
   @Test
   void changeOfBacklogSizeDoesNotRestartHandoverHoldDown() {
     HandoverPolicy policy = policy(true);
-    policy.observe(member(FILLING, READY), true, 0);
-    assertThat(policy.wouldYieldTo(GOOD)).isTrue();
+    policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
+    assertThat(policy.wouldEventuallyHandOverTo(GOOD)).isTrue();
     assertThat(policy.shouldHandOverNowTo(GOOD)).isFalse();
 
     Readiness smaller = Readiness.catchingUp("filling", 20_000, Duration.ofSeconds(4));
-    policy.observe(member(smaller, READY), true, SECOND);
+    policy.recordOwnReadinessAndRole(member(smaller, READY), true, SECOND);
     assertThat(policy.shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
   void leaderHandsOverImmediatelyIfProblemPredatesElection() {
     HandoverPolicy policy = policy(true);
-    policy.observe(member(READY, DEAD), false, 0);
-    policy.observe(member(FILLING, DEAD), true, 10 * SECOND);
+    policy.recordOwnReadinessAndRole(member(READY, DEAD), false, 0);
+    policy.recordOwnReadinessAndRole(member(FILLING, DEAD), true, 10 * SECOND);
 
     assertThat(policy.shouldHandOverNowTo(GOOD)).isTrue();
   }
@@ -113,7 +113,7 @@ class HandoverPolicyTest {
             .as(description)
             .filteredOn(
                 other -> other.subjects().values().stream().noneMatch(Readiness::deliberate))
-            .noneMatch(other -> Ranking.isBetter(other, leader));
+            .noneMatch(other -> MemberReadinessRanking.isBetter(other, leader));
       }
     }
   }
@@ -150,7 +150,10 @@ class HandoverPolicyTest {
       int handovers = 0;
       for (long end = now + seconds * SECOND; now < end; now += SECOND) {
         for (int i = 0; i < policies.size(); i++) {
-          policies.get(i).observe((i == leader ? leading : following).get(i), i == leader, now);
+          policies
+              .get(i)
+              .recordOwnReadinessAndRole(
+                  (i == leader ? leading : following).get(i), i == leader, now);
         }
         HandoverPolicy policy = policies.get(leader);
         int successor =
@@ -161,7 +164,10 @@ class HandoverPolicyTest {
                             && !ledRecently(i)
                             && policy.shouldHandOverNowTo(following.get(i)))
                 .boxed()
-                .max((a, b) -> Ranking.SUCCESSOR_ORDER.compare(following.get(a), following.get(b)))
+                .max(
+                    (a, b) ->
+                        MemberReadinessRanking.SUCCESSOR_ORDER.compare(
+                            following.get(a), following.get(b)))
                 .orElse(leader);
         if (successor != leader && now >= notBefore[leader]) {
           notBefore[leader] = now + policy.onHandoverStarted().toNanos();

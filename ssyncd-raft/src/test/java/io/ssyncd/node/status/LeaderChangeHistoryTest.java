@@ -14,7 +14,8 @@ class LeaderChangeHistoryTest {
   private final LeaderChangeHistory changes = new LeaderChangeHistory(Duration.ofDays(1));
 
   private void observe(@Nullable String leader, long term, @Nullable NodeState state) {
-    changes.update(new LogStatus(Role.FOLLOWER, leader, term, 1, 1, true), name -> state);
+    changes.recordLeaderAndPromotionProgress(
+        new LogStatus(Role.FOLLOWER, leader, term, 1, 1, true), name -> state);
   }
 
   @Test

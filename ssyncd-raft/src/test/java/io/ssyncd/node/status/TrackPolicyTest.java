@@ -45,17 +45,18 @@ class TrackPolicyTest {
     return new LogStatus(role, leader, 1, 0, 0, quorum);
   }
 
-  private static PromotionState.View view(
+  private static PromotionState.PromotionSnapshot view(
       NodeState state, boolean leads, long elected, boolean done) {
-    return new PromotionState.View(state, Instant.EPOCH, leads, elected, done, 0);
+    return new PromotionState.PromotionSnapshot(state, Instant.EPOCH, leads, elected, done, 0);
   }
 
   private static int value(
-      TrackPolicy policy, PromotionState.View view, LogStatus status, long nowNanos) {
+      TrackPolicy policy, PromotionState.PromotionSnapshot view, LogStatus status, long nowNanos) {
     return policy.trackValueForRoleAndQuorum(view, status, false, false, nowNanos).value();
   }
 
-  private static final PromotionState.View FOLLOWER = view(NodeState.FOLLOWER, false, 0, false);
+  private static final PromotionState.PromotionSnapshot FOLLOWER =
+      view(NodeState.FOLLOWER, false, 0, false);
 
   @Test
   void leaderIsReadyAfterRestoringRecordsAndDegradedIfDeadlinePassesFirst() {
@@ -106,7 +107,7 @@ class TrackPolicyTest {
   void newLeaderDelaysTakingVipFromMemberThatServedClientsWithoutQuorum() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
-    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(policy.trackValueForRoleAndQuorum(verified, leading, false, true, SECOND).value())
         .isEqualTo(-254);
     assertThat(policy.trackValueForRoleAndQuorum(verified, leading, false, false, SECOND).value())
@@ -119,16 +120,20 @@ class TrackPolicyTest {
   @Test
   void memberWithEmptyStateDoesNotTakeTheVipFromAServingMember() {
     TrackPolicy policy = policy(NodeConfig.Gate.STRICT);
-    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
-    assertThat(policy.adjustForEmptyCluster(ready, null, verified, SECOND)).isEqualTo(ready);
-    assertThat(policy.adjustForEmptyCluster(ready, "b may serve", verified, SECOND).value())
+    assertThat(policy.lowerWhileClusterHasNoRecords(ready, null, verified, SECOND))
+        .isEqualTo(ready);
+    assertThat(policy.lowerWhileClusterHasNoRecords(ready, "b may serve", verified, SECOND).value())
         .isEqualTo(-254);
-    assertThat(policy.adjustForEmptyCluster(ready, "b may serve", verified, 10 * SECOND))
+    assertThat(policy.lowerWhileClusterHasNoRecords(ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackPolicy.TrackValue(0, "the replicated state is still empty, and b may serve"));
     TrackPolicy.TrackValue alone = new TrackPolicy.TrackValue(50, "no majority");
-    assertThat(policy.adjustForEmptyCluster(alone, "b may serve", FOLLOWER, 10 * SECOND).value())
+    assertThat(
+            policy
+                .lowerWhileClusterHasNoRecords(alone, "b may serve", FOLLOWER, 10 * SECOND)
+                .value())
         .isZero();
   }
 
@@ -139,7 +144,7 @@ class TrackPolicyTest {
       boolean yielding,
       long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
-    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackPolicy.TrackValue before = new TrackPolicy.TrackValue(value, "the promotion has finished");
     TrackPolicy.TrackValue after =
         policy(gate).adjustForReadiness(before, own, rank, yielding, verified, nowNanos);
@@ -187,7 +192,7 @@ class TrackPolicyTest {
     MemberReadiness own =
         MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberate()));
     TrackPolicy.TrackValue ready = new TrackPolicy.TrackValue(100, "written");
-    PromotionState.View verified = view(NodeState.VERIFIED, true, 0, true);
+    PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(
             policy(NodeConfig.Gate.STRICT)
                 .adjustForReadiness(ready, own, ReadinessRank.BEST, false, verified, SECOND))

@@ -25,9 +25,9 @@ class VrrpStateTrackerTest {
 
   @Test
   void masterStateIsUnknownBeforeTheFirstNotification() {
-    assertThat(states.isAnyMaster()).isNull();
+    assertThat(states.isMasterOfAnyInstance()).isNull();
     reportState("VI_1", VrrpState.BACKUP);
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
   }
 
   @Test
@@ -44,10 +44,10 @@ class VrrpStateTrackerTest {
   void instanceRemovedByAReloadIsNotMaster() {
     startAsMaster("VI_1", "VI_2");
     reportState("VI_1", VrrpState.BACKUP);
-    assertThat(states.isAnyMaster()).isTrue();
+    assertThat(states.isMasterOfAnyInstance()).isTrue();
     // After a reload, keepalived reports FAULT for a removed instance.
     reportState("VI_2", VrrpState.FAULT);
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
   }
 
   @Test
@@ -57,13 +57,13 @@ class VrrpStateTrackerTest {
     reportState("VI_1", VrrpState.STOP);
     reportState("VI_2", VrrpState.STOP);
     assertThat(states.statesByInstance()).hasSize(3);
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
 
     assertThat(reportState("VI_1", VrrpState.BACKUP)).isTrue();
     assertThat(states.statesByInstance()).containsOnlyKeys("VI_1");
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
     reportState("VI_1", VrrpState.MASTER);
-    assertThat(states.isAnyMaster()).isTrue();
+    assertThat(states.isMasterOfAnyInstance()).isTrue();
   }
 
   @Test
@@ -74,7 +74,7 @@ class VrrpStateTrackerTest {
     reportState("VI_1", VrrpState.STOP);
     reportState("VI_1", VrrpState.BACKUP);
     assertThat(states.statesByInstance()).containsOnlyKeys("VI_1");
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
   }
 
   @Test
@@ -84,7 +84,7 @@ class VrrpStateTrackerTest {
     one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.STOP, 100));
     one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.BACKUP, 100));
     one.applyNotification(new VrrpNotification(true, "VI_1", VrrpState.STOP, 0));
-    assertThat(one.isAnyMaster()).isTrue();
+    assertThat(one.isMasterOfAnyInstance()).isTrue();
     assertThat(one.statesByInstance()).containsOnlyKeys("VI_1");
   }
 
@@ -93,7 +93,7 @@ class VrrpStateTrackerTest {
   void deletedInstanceIsForgottenAndNotMaster() {
     startAsMaster("VI_1");
     assertThat(reportState("VI_1", VrrpState.DELETED)).isTrue();
-    assertThat(states.isAnyMaster()).isFalse();
+    assertThat(states.isMasterOfAnyInstance()).isFalse();
     assertThat(states.statesByInstance()).isEmpty();
     assertThat(reportState("VI_1", VrrpState.DELETED)).isFalse();
   }
@@ -105,11 +105,11 @@ class VrrpStateTrackerTest {
   @Test
   void priorityNotificationsDoNotChangeTheMasterState() {
     assertThat(reportState("VI_1", VrrpState.BACKUP_PRIORITY)).isFalse();
-    assertThat(states.isAnyMaster()).isNull();
+    assertThat(states.isMasterOfAnyInstance()).isNull();
     startAsMaster("VI_1");
     assertThat(reportState("VI_1", VrrpState.BACKUP_PRIORITY)).isFalse();
-    assertThat(states.isAnyMaster()).isTrue();
+    assertThat(states.isMasterOfAnyInstance()).isTrue();
     reportState("VI_1", VrrpState.MASTER_PRIORITY);
-    assertThat(states.isAnyMaster()).isTrue();
+    assertThat(states.isMasterOfAnyInstance()).isTrue();
   }
 }

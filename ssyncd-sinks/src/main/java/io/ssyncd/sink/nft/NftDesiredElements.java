@@ -136,8 +136,8 @@ final class NftDesiredElements {
    * Converts record keys to the kernel's representation. Keys whose type does not match the map are
    * skipped.
    */
-  static List<Bytes> toKernelKeys(MapShape map, Collection<OpaqueKey> of) {
-    return of.stream()
+  static List<Bytes> toKernelKeys(MapShape map, Collection<OpaqueKey> recordKeys) {
+    return recordKeys.stream()
         .filter(key -> NftEntry.keyType(key).filter(map.key()::equals).isPresent())
         .map(key -> map.key().swapMarks(NftEntry.registers(key)))
         .toList();

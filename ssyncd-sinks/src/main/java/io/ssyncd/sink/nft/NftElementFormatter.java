@@ -22,15 +22,18 @@ final class NftElementFormatter {
   /**
    * Formats the value and remaining lifetime of an element that is in the kernel's representation.
    */
-  static String formatValue(MapShape map, Element of) {
+  static String formatValue(MapShape map, Element mapElement) {
     return formatValue(
-        map.data(), map.data().swapMarks(of.data()), of.endMs(), System.currentTimeMillis());
+        map.data(),
+        map.data().swapMarks(mapElement.data()),
+        mapElement.endMs(),
+        System.currentTimeMillis());
   }
 
   /** Formats a record's key as nft prints it, or in hexadecimal if the key's type is unknown. */
-  static String formatKey(SessionKey of) {
-    return of instanceof OpaqueKey its
-        ? NftEntry.keyType(of)
+  static String formatKey(SessionKey recordKey) {
+    return recordKey instanceof OpaqueKey its
+        ? NftEntry.keyType(recordKey)
             .map(type -> type.text(NftEntry.registers(its)))
             .orElseGet(() -> its.key().hex())
         : "";
@@ -42,7 +45,9 @@ final class NftElementFormatter {
   }
 
   /** Formats a complete element, such as {@code 10.0.0.1 -> 0x200, 97 s left}. */
-  static String formatElement(MapShape map, Element its) {
-    return map.key().text(map.key().swapMarks(its.key())) + " " + formatValue(map, its);
+  static String formatElement(MapShape map, Element mapElement) {
+    return map.key().text(map.key().swapMarks(mapElement.key()))
+        + " "
+        + formatValue(map, mapElement);
   }
 }

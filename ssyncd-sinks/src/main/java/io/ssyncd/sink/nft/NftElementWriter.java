@@ -122,17 +122,17 @@ final class NftElementWriter {
   /**
    * Writes the elements in the given order.
    *
-   * @param mayHaveTraffic whether packets may be modifying the map; if so, existing elements are
-   *     read again just before they are replaced
+   * @param packetsMayModifyMap whether packets may be modifying the map; if so, existing elements
+   *     are read again just before they are replaced
    */
-  void put(List<Element> elements, boolean mayHaveTraffic)
+  void put(List<Element> elements, boolean packetsMayModifyMap)
       throws IOException, InterruptedException, FencedException {
     for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
       List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
-      if (mayHaveTraffic) {
+      if (packetsMayModifyMap) {
         refreshFromKernel(keysAlreadyInMap(chunk));
       }
-      put(selectElementsStillToWrite(chunk), 1);
+      writeBatchWithRetries(selectElementsStillToWrite(chunk), 1);
       done += chunk.size();
       isFull = full > 0;
     }
@@ -142,7 +142,7 @@ final class NftElementWriter {
    * Writes one batch. A rejected batch is retried in halves, because a smaller batch is less likely
    * to conflict with packets.
    */
-  private void put(List<Element> batch, int tries)
+  private void writeBatchWithRetries(List<Element> batch, int attemptNumber)
       throws IOException, InterruptedException, FencedException {
     if (batch.isEmpty()) {
       return;
@@ -154,7 +154,7 @@ final class NftElementWriter {
       refusedInARow = 0;
       written.addAll(batch);
       correctLateExpiries(batch, millisSince(began));
-    } else if (tries == MAX_ATTEMPTS) {
+    } else if (attemptNumber == MAX_ATTEMPTS) {
       batch.forEach(
           each ->
               failed.put(
@@ -164,8 +164,9 @@ final class NftElementWriter {
       List<Element> rest =
           selectElementsStillToWrite(handleRefusalsAndSelectRetries(batch, refusals));
       int half = rest.size() / 2;
-      put(rest.subList(0, half), tries + 1);
-      put(selectElementsStillToWrite(rest.subList(half, rest.size())), tries + 1);
+      writeBatchWithRetries(rest.subList(0, half), attemptNumber + 1);
+      writeBatchWithRetries(
+          selectElementsStillToWrite(rest.subList(half, rest.size())), attemptNumber + 1);
     }
   }
 
@@ -239,8 +240,8 @@ final class NftElementWriter {
     }
   }
 
-  private List<Bytes> keysAlreadyInMap(List<Element> by) {
-    return by.stream().map(Element::key).filter(existing::containsKey).toList();
+  private List<Bytes> keysAlreadyInMap(List<Element> elements) {
+    return elements.stream().map(Element::key).filter(existing::containsKey).toList();
   }
 
   /**
@@ -273,7 +274,8 @@ final class NftElementWriter {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;
     for (Refusal refusal : refusals) {
-      Bytes key = refusal.key() != null ? refusal.key() : inferRefusedKey(sent, refusal.why());
+      Bytes key =
+          refusal.key() != null ? refusal.key() : inferKeyThatKernelRejected(sent, refusal.why());
       if (key == null) {
         changed |= refusal.why() == Refusal.Why.GONE || refusal.why() == Refusal.Why.THERE;
         continue;
@@ -308,7 +310,8 @@ final class NftElementWriter {
    * @return the element's key, or null if the batch had several elements
    * @throws IOException if the kernel appears to reject every element of this map
    */
-  private @Nullable Bytes inferRefusedKey(List<Element> sent, Refusal.Why why) throws IOException {
+  private @Nullable Bytes inferKeyThatKernelRejected(List<Element> sent, Refusal.Why why)
+      throws IOException {
     if (sent.size() > 1) {
       return null;
     }

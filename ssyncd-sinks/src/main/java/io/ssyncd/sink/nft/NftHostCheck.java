@@ -70,10 +70,10 @@ record NftHostCheck(NftConfig config, MapsOpener opener, IpForwardingSettings fo
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  private static Warning missingMapOrSetWarning(String key, String name, String effect) {
+  private static Warning missingMapOrSetWarning(String settingName, String name, String effect) {
     return WarningCatalogue.NFT_MAP_MISSING.createWarning(
         "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
-            .formatted(key, name, effect));
+            .formatted(settingName, name, effect));
   }
 
   private static Warning forwardingOffWarning(String table, String family, String setting) {

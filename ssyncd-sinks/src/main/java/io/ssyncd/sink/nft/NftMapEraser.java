@@ -99,8 +99,8 @@ final class NftMapEraser {
             + " deletions, some of its old elements remain");
   }
 
-  private static boolean wasUsedAfter(MapShape map, Element each, long thanMs) {
-    return NftEntry.of(map, each, System.currentTimeMillis()).usedMs() > thanMs;
+  private static boolean wasUsedAfter(MapShape map, Element element, long cutoffMs) {
+    return NftEntry.of(map, element, System.currentTimeMillis()).usedMs() > cutoffMs;
   }
 
   /**

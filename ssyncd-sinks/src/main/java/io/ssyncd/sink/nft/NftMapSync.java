@@ -75,14 +75,14 @@ final class NftMapSync {
   /**
    * Performs the write, or only reports the planned changes in a dry run.
    *
-   * @param backends tests whether a map value is a valid backend
+   * @param isValidBackend tests whether a map value is a valid backend
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int writeOrDryRun(Predicate<Bytes> backends)
+  int writeOrDryRun(Predicate<Bytes> isValidBackend)
       throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
-    planChanges(backends);
+    planChanges(isValidBackend);
     if (deletedLocally > 0) {
       tally.note(
           deletedLocally
@@ -90,7 +90,7 @@ final class NftMapSync {
               + " replicates these deletions, so the elements are not restored.");
     }
     if (order.dryRun()) {
-      return estimateDryRun();
+      return reportDryRunAndCountNeededElements();
     }
     // Look up the elements that are about to be removed once more. An element must stay if its
     // client has sent a packet since the removal was planned.
@@ -122,7 +122,7 @@ final class NftMapSync {
    * Updates the sample that is used to detect lost elements: adds the replicated elements that are
    * now in the map, and drops the deleted ones.
    */
-  void updateSample(ElementSample sample) {
+  void updateSample(WrittenNftElementSample sample) {
     sample.recordWrite(
         existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
@@ -131,7 +131,7 @@ final class NftMapSync {
    * Reports the expected result of a dry run, and returns the number of elements that the map would
    * need to hold. Replacing an existing element needs no free space.
    */
-  private int estimateDryRun() {
+  private int reportDryRunAndCountNeededElements() {
     int staying = existing.size() - dropped.size();
     int missing = (int) writes.stream().filter(this::isMissingFromKernelMap).count();
     int freeSlots = map.size() == 0 ? missing : Math.max(0, map.size() - staying);
@@ -167,16 +167,16 @@ final class NftMapSync {
             .toList());
   }
 
-  private boolean isUpToDate(Element each) {
-    Element current = existing.get(each.key());
-    return current != null && NftElementWriter.isUpToDate(each, current);
+  private boolean isUpToDate(Element expectedElement) {
+    Element current = existing.get(expectedElement.key());
+    return current != null && NftElementWriter.isUpToDate(expectedElement, current);
   }
 
-  private boolean isMissingFromKernelMap(Element each) {
-    return !existing.containsKey(each.key());
+  private boolean isMissingFromKernelMap(Element expectedElement) {
+    return !existing.containsKey(expectedElement.key());
   }
 
-  private void planChanges(Predicate<Bytes> backends) {
+  private void planChanges(Predicate<Bytes> isValidBackend) {
     long now = System.currentTimeMillis();
     int known = 0;
     for (Element each : wanted.allElements()) {
@@ -194,7 +194,7 @@ final class NftMapSync {
         // deletion is committed. The previous branch misses such an element, because the map
         // scanner has forgotten its key by then. Keep the two branches in this order.
         tally.unchanged(1);
-      } else if (!backends.test(each.data())) {
+      } else if (!isValidBackend.test(each.data())) {
         tally.refused(
             Reason.UNKNOWN_BACKEND, () -> map.data().text(map.data().swapMarks(each.data())));
       } else {

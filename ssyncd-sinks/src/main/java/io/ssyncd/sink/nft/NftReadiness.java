@@ -163,33 +163,34 @@ final class NftReadiness implements ReadinessPoller.Check {
     return names;
   }
 
-  private Readiness checkRules(MapShape map, TableRules active, Set<String> mapsWithRecords)
+  private Readiness checkRules(MapShape map, TableRules activeRules, Set<String> mapsWithRecords)
       throws IOException {
     String table = tableNameOfMap(map.name());
-    if (!usesMap(active, map.name())) {
+    if (!usesMap(activeRules, map.name())) {
       // A map that no rule uses is harmless if it has no records and another selected map of the
       // same table is in use. For example, an IPv4-only site may keep an unused IPv6 map.
       boolean spare =
           !mapsWithRecords.contains(map.name())
               && selected.keySet().stream()
-                  .anyMatch(other -> tableNameOfMap(other).equals(table) && usesMap(active, other));
+                  .anyMatch(
+                      other -> tableNameOfMap(other).equals(table) && usesMap(activeRules, other));
       return spare
           ? Readiness.READY
           : Readiness.unavailable("no active rule uses the map " + map.name());
     }
-    if (!active.dnat4() && !active.dnat6()) {
+    if (!activeRules.dnat4() && !activeRules.dnat6()) {
       // The table has no DNAT rule. That is normal for a farm that uses direct server return or
       // routes by firewall mark, but an empty nat chain indicates that rules are missing.
-      return active.emptyDnatChains().isEmpty()
+      return activeRules.emptyDnatChains().isEmpty()
           ? Readiness.READY
           : Readiness.unavailable(
               "the nat chain %s %s is empty, so no rule sends clients to a backend"
-                  .formatted(table, Collections.min(active.emptyDnatChains())));
+                  .formatted(table, Collections.min(activeRules.emptyDnatChains())));
     }
     List<FieldType> key = map.key().fields();
     boolean ipv6 =
         key.contains(FieldType.IPV6_ADDR)
-            || (!key.contains(FieldType.IPV4_ADDR) && !active.dnat4());
+            || (!key.contains(FieldType.IPV4_ADDR) && !activeRules.dnat4());
     // Decide whether this map's IP version is in use, and therefore needs IP forwarding. Hosts
     // often load rules for both IPv4 and IPv6, but serve only one version. The version is in use if
     // the map has replicated records. If no map of the nftables table has records yet, assume that
@@ -197,10 +198,10 @@ final class NftReadiness implements ReadinessPoller.Check {
     boolean inUse =
         mapsWithRecords.contains(map.name())
             || (mapsWithRecords.stream().noneMatch(other -> tableNameOfMap(other).equals(table))
-                && !(ipv6 && active.dnat4()));
+                && !(ipv6 && activeRules.dnat4()));
     if (inUse
         && forwarding.isNeededButDisabled(
-            active,
+            activeRules,
             ipv6 ? IpForwardingSettings.IpVersion.IPV6 : IpForwardingSettings.IpVersion.IPV4)) {
       return Readiness.unavailable(
           "forwarding is off (%s = 0), but the farm in the table %s needs it"
@@ -278,8 +279,8 @@ final class NftReadiness implements ReadinessPoller.Check {
     return optionalParts;
   }
 
-  private static boolean usesMap(TableRules active, String map) {
-    return active.usedMaps().contains(map.substring(tableNameOfMap(map).length() + 1));
+  private static boolean usesMap(TableRules activeRules, String map) {
+    return activeRules.usedMaps().contains(map.substring(tableNameOfMap(map).length() + 1));
   }
 
   /** Returns the {@code FAMILY TABLE} prefix of a full map name. */

@@ -80,12 +80,13 @@ public final class NftSection {
   /**
    * Reports a configuration error unless the name or glob has the form {@code FAMILY TABLE NAME}.
    */
-  private static void validateName(KindSettings in, String key, String name, String what) {
+  private static void validateName(
+      KindSettings section, String key, String name, String expectedObjectType) {
     if (!GLOB.matcher(name).matches()) {
-      in.wrong(
+      section.wrong(
           key,
           "must name "
-              + what
+              + expectedObjectType
               + " as FAMILY TABLE NAME, for example \"inet shop clients\", where FAMILY is "
               + FAMILIES
               + "; \""

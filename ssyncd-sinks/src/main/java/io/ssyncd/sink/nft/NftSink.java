@@ -146,13 +146,15 @@ public final class NftSink implements SessionSink {
             .collect(Collectors.groupingBy(record -> record.key().scope()));
     for (Map.Entry<Scope, List<SessionRecord>> each : byMap.entrySet()) {
       int unused =
-          maps.runExclusively(in -> writeMerged(order, in, each.getKey(), each.getValue()));
+          maps.runExclusively(
+              in -> writeForwardedRecordsToMap(order, in, each.getKey(), each.getValue()));
     }
   }
 
-  private int writeMerged(WriteOrder order, NftMaps in, Scope scope, List<SessionRecord> records)
+  private int writeForwardedRecordsToMap(
+      WriteOrder order, NftMaps kernelMaps, Scope scope, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
-    MapShape map = in.find(scope.name()).orElse(null);
+    MapShape map = kernelMaps.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
       // Skip a missing or unusable map without a warning, because polling the map or writing it in
       // full already raises one.
@@ -162,8 +164,8 @@ public final class NftSink implements SessionSink {
     NftRecordsToWrite only = new NftRecordsToWrite(records, Optional.of(List.of()), 0);
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
-    return new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .writeOrDryRun(backends.backendFilter(map, in, tally));
+    return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
+        .writeOrDryRun(backends.backendFilter(map, kernelMaps, tally));
   }
 
   /**
@@ -179,9 +181,9 @@ public final class NftSink implements SessionSink {
         order.table(), wanted, order.dryRun(), order.force(), order.fence(), order.routine());
   }
 
-  private List<ScopeReport> write(WriteOrder order, NftMaps in, ScopeFailures failures)
+  private List<ScopeReport> write(WriteOrder order, NftMaps kernelMaps, ScopeFailures failures)
       throws IOException, InterruptedException, FencedException {
-    SortedMap<String, Optional<MapShape>> found = findRequestedMaps(order, in);
+    SortedMap<String, Optional<MapShape>> found = findRequestedMaps(order, kernelMaps);
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<String, Optional<MapShape>> each : found.entrySet()) {
       String name = each.getKey();
@@ -189,7 +191,7 @@ public final class NftSink implements SessionSink {
         throw new InterruptedException("the write was interrupted at map " + name);
       }
       try {
-        write(order, in, name, each.getValue()).ifPresent(reports::add);
+        writeOneMap(order, kernelMaps, name, each.getValue()).ifPresent(reports::add);
       } catch (NoSuchFileException e) {
         reports.add(reportMissingMap(order, name));
       } catch (IOException e) {
@@ -203,15 +205,15 @@ public final class NftSink implements SessionSink {
    * Looks up the maps that the write request covers. The value is empty for a map that does not
    * exist on this host.
    */
-  private SortedMap<String, Optional<MapShape>> findRequestedMaps(WriteOrder order, NftMaps in)
-      throws IOException {
+  private SortedMap<String, Optional<MapShape>> findRequestedMaps(
+      WriteOrder order, NftMaps kernelMaps) throws IOException {
     SortedMap<String, Optional<MapShape>> found = new TreeMap<>();
     for (Scope scope : order.scopes()) {
-      found.put(scope.name(), in.find(scope.name()));
+      found.put(scope.name(), kernelMaps.find(scope.name()));
     }
     if (order.scopes().isEmpty()) {
       scopes.mapsWithRecords(order.table()).forEach(name -> found.put(name, Optional.empty()));
-      for (MapShape map : in.all()) {
+      for (MapShape map : kernelMaps.all()) {
         if (scopes.isSelected(map.name())) {
           found.put(map.name(), Optional.of(map));
         }
@@ -224,28 +226,29 @@ public final class NftSink implements SessionSink {
    * Writes one map and returns the report. Returns empty for a map that cannot hold sessions and
    * has no replicated records.
    */
-  private Optional<ScopeReport> write(
-      WriteOrder order, NftMaps in, String name, Optional<MapShape> found)
+  private Optional<ScopeReport> writeOneMap(
+      WriteOrder order, NftMaps kernelMaps, String mapName, Optional<MapShape> mapDeclaration)
       throws IOException, InterruptedException, FencedException {
-    if (found.isEmpty() || !scopes.isSelected(name)) {
-      return Optional.of(reportMissingMap(order, name));
+    if (mapDeclaration.isEmpty() || !scopes.isSelected(mapName)) {
+      return Optional.of(reportMissingMap(order, mapName));
     }
-    MapShape map = found.get();
-    ScopeReport.Tally tally = new ScopeReport.Tally(new Scope(Kind.NFT, name));
+    MapShape map = mapDeclaration.get();
+    ScopeReport.Tally tally = new ScopeReport.Tally(new Scope(Kind.NFT, mapName));
     if (map.objection().isPresent()) {
-      int count = scopes.countRecords(name, order.table());
-      String why = "the map " + name + " cannot hold replicated elements: " + map.objection().get();
+      int count = scopes.countRecords(mapName, order.table());
+      String why =
+          "the map " + mapName + " cannot hold replicated elements: " + map.objection().get();
       if (count > 0) {
         warnings.warn(
             NftWarningChecker.DIFFERS,
-            name,
+            mapName,
             count + " elements are not written, because " + why + ".");
       }
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
     }
-    Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(name);
-    List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, name));
+    Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
+    List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
     // During a follower's background write, only ssyncd changes the nftables map, so it is enough
     // to write the records that changed since the last write. The exception is the periodic full
     // write, which compares all records. That write is recognized by its empty list of requested
@@ -259,11 +262,11 @@ public final class NftSink implements SessionSink {
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
-      reportOtherIpVersionClients(map, recent.get(), order, in, tally);
+      reportOtherIpVersionClients(map, recent.get(), order, kernelMaps, tally);
     }
     NftMapSync write =
-        new NftMapSync(in, map, order, wanted, key -> seenByPoller.test(map, key), tally);
-    long elements = write.writeOrDryRun(backends.backendFilter(map, in, tally));
+        new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
+    long elements = write.writeOrDryRun(backends.backendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -278,11 +281,11 @@ public final class NftSink implements SessionSink {
       MapShape map,
       RecentToNftConverter recent,
       WriteOrder order,
-      NftMaps in,
+      NftMaps kernelMaps,
       ScopeReport.Tally tally)
       throws IOException {
     for (String sibling : scopes.mapsWithSameRecentTables(map.name())) {
-      if (in.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
+      if (kernelMaps.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
         return;
       }
     }
@@ -397,16 +400,17 @@ public final class NftSink implements SessionSink {
 
   @FunctionalInterface
   private interface EraseOperation<T> {
-    T apply(NftMaps in, NftMapEraser eraser)
+    T apply(NftMaps kernelMaps, NftMapEraser eraser)
         throws IOException, InterruptedException, FencedException;
   }
 
-  private <T> T runEraseOperation(EraseOperation<T> what) throws IOException, InterruptedException {
+  private <T> T runEraseOperation(EraseOperation<T> operation)
+      throws IOException, InterruptedException {
     try {
       return maps.runExclusively(
           in -> {
             written.forgetSamples();
-            return what.apply(in, new NftMapEraser(in));
+            return operation.apply(in, new NftMapEraser(in));
           });
     } catch (FencedException e) {
       throw new IllegalStateException("an operation that cannot be cancelled was cancelled", e);

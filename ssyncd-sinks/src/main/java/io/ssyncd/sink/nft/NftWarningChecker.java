@@ -82,11 +82,11 @@ final class NftWarningChecker {
     return maps.tryQuery(in -> findMissingMaps(in, replicatedState), before);
   }
 
-  private Optional<Warning> findMissingMaps(NftMaps in, TableView replicatedState)
+  private Optional<Warning> findMissingMaps(NftMaps kernelMaps, TableView replicatedState)
       throws IOException {
     List<String> missing = new ArrayList<>();
     for (String map : scopes.mapsWithRecords(replicatedState)) {
-      if (in.find(map).isEmpty()) {
+      if (kernelMaps.find(map).isEmpty()) {
         missing.add(map);
       }
     }

@@ -48,7 +48,7 @@ final class WrittenNftMapTracker {
    * For each map name, a sample of the written elements that is used to detect lost elements.
    * Guarded by the lock of {@link #maps}.
    */
-  private final Map<String, ElementSample> samples = new HashMap<>();
+  private final Map<String, WrittenNftElementSample> samples = new HashMap<>();
 
   /**
    * The nftables maps from which written elements have disappeared, and which must therefore be
@@ -114,8 +114,8 @@ final class WrittenNftMapTracker {
   /**
    * Returns the sample of a map's written elements. The caller must hold the lock of {@link #maps}.
    */
-  ElementSample sampleFor(MapShape map) {
-    return samples.computeIfAbsent(map.name(), unused -> new ElementSample());
+  WrittenNftElementSample sampleFor(MapShape map) {
+    return samples.computeIfAbsent(map.name(), unused -> new WrittenNftElementSample());
   }
 
   /**
@@ -138,15 +138,15 @@ final class WrittenNftMapTracker {
     }
   }
 
-  private Set<Scope> findMapsWithLostElements(NftMaps in) throws IOException {
+  private Set<Scope> findMapsWithLostElements(NftMaps kernelMaps) throws IOException {
     Set<Scope> found = new HashSet<>();
-    OptionalLong generation = in.generation();
+    OptionalLong generation = kernelMaps.generation();
     int limit = Math.max(MIN_LOOKUPS_PER_MAP, LOOKUPS_PER_CHECK / Math.max(1, samples.size()));
-    for (Map.Entry<String, ElementSample> each : Map.copyOf(samples).entrySet()) {
-      ElementSample sample = each.getValue();
+    for (Map.Entry<String, WrittenNftElementSample> each : Map.copyOf(samples).entrySet()) {
+      WrittenNftElementSample sample = each.getValue();
       Optional<MapShape> map =
-          sample.needsVerification(generation) ? in.find(each.getKey()) : Optional.empty();
-      if (map.isPresent() && sample.detectMissingElement(in, map.get(), limit)) {
+          sample.needsVerification(generation) ? kernelMaps.find(each.getKey()) : Optional.empty();
+      if (map.isPresent() && sample.detectMissingElement(kernelMaps, map.get(), limit)) {
         log.info(
             "The nftables map {} has lost elements. They will be written again.", each.getKey());
         samples.remove(each.getKey());
@@ -177,10 +177,10 @@ final class WrittenNftMapTracker {
     return found;
   }
 
-  private Set<Scope> findRecreatedMaps(NftMaps in) throws IOException {
+  private Set<Scope> findRecreatedMaps(NftMaps kernelMaps) throws IOException {
     Set<Scope> found = new HashSet<>();
     for (Map.Entry<String, WrittenMap> written : known.entrySet()) {
-      Optional<MapShape> now = in.find(written.getKey());
+      Optional<MapShape> now = kernelMaps.find(written.getKey());
       if (now.isPresent() && !now.get().identity().equals(written.getValue().identity())) {
         log.info(
             "The nftables map {} was re-created. Its elements will be written again.",

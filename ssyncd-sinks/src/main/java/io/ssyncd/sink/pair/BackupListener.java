@@ -124,7 +124,7 @@ public final class BackupListener implements AutoCloseable {
    */
   public void look() {
     try {
-      thread.execute(this::updateListenerState);
+      thread.execute(this::openOrClosePortToMatchLeadership);
     } catch (RejectedExecutionException e) {
       log.debug(
           "Skipped checking whether to serve legacy backups, because the listener for them has been"
@@ -177,7 +177,7 @@ public final class BackupListener implements AutoCloseable {
     return all;
   }
 
-  private void updateListenerState() {
+  private void openOrClosePortToMatchLeadership() {
     try {
       boolean wanted = !closed && isLeader.getAsBoolean();
       if (wanted && server == null) {

@@ -43,7 +43,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
   private final HostRecords localRecords;
   private final LegacyBackupCounters counters;
   private final int maxWaiting;
-  private final BlockingQueue<Change> waiting = new LinkedBlockingQueue<>();
+  private final BlockingQueue<QueuedLogEntry> waiting = new LinkedBlockingQueue<>();
   private final AtomicInteger depth = new AtomicInteger();
   private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -69,7 +69,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    * @param weight the amount that the entry counts towards the queue limit: one plus its number of
    *     mutations
    */
-  private record Change(Entry entry, int weight) {}
+  private record QueuedLogEntry(Entry entry, int weight) {}
 
   LegacyBackupConnection(
       Socket socket,
@@ -126,7 +126,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       } else if (disconnectReason == null && depth.addAndGet(weight) > maxWaiting) {
         disconnectReason = "too-slow";
       } else if (disconnectReason == null) {
-        waiting.add(new Change(entry, weight));
+        waiting.add(new QueuedLogEntry(entry, weight));
       }
     }
   }
@@ -198,7 +198,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           fullDumpRequested = false;
           sendFullDump(frames);
         }
-        Change change = waiting.poll(IDLE_MILLIS, TimeUnit.MILLISECONDS);
+        QueuedLogEntry change = waiting.poll(IDLE_MILLIS, TimeUnit.MILLISECONDS);
         if (change != null) {
           depth.addAndGet(-change.weight());
           send(change.entry(), frames);

@@ -16,7 +16,7 @@ final class LegacyBackupCounters {
     frames.incrementAndGet();
   }
 
-  void countNotSent(String reason) {
+  void countUnsendableChange(String reason) {
     notSent.computeIfAbsent(reason, unused -> new AtomicLong()).incrementAndGet();
   }
 
@@ -45,9 +45,9 @@ final class LegacyBackupCounters {
   }
 
   private static SortedMap<String, Long> copyCounterValues(
-      ConcurrentSkipListMap<String, AtomicLong> of) {
+      ConcurrentSkipListMap<String, AtomicLong> counters) {
     SortedMap<String, Long> values = new TreeMap<>();
-    of.forEach((reason, count) -> values.put(reason, count.get()));
+    counters.forEach((reason, count) -> values.put(reason, count.get()));
     return values;
   }
 }

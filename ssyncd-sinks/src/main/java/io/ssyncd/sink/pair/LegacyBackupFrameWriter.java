@@ -66,12 +66,12 @@ final class LegacyBackupFrameWriter {
   private void put(HttpSession replicated) throws IOException {
     HttpSession session = indexMapper.toLocalIndexes(replicated);
     if (session == null) {
-      counters.countNotSent(REASON_NO_LOCAL_BACKEND);
+      counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
     HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated.key());
     boolean newer = other != null && other.lastAccessMs() > replicated.lastAccessMs();
-    if (newer || !checkEncodableAndCountIfSkipped(PairEncoder.refusal(session))) {
+    if (newer || !isSendableElseCountRefusal(PairEncoder.refusal(session))) {
       return;
     }
     detectListenerWithMultipleServices(session.key());
@@ -92,14 +92,14 @@ final class LegacyBackupFrameWriter {
   }
 
   private void put(RecentEntry entry) throws IOException, InterruptedException {
-    if (!checkEncodableAndCountIfSkipped(PairEncoder.refusal(entry.key()))) {
+    if (!isSendableElseCountRefusal(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
     try {
       jiffies = stamps.of(entry);
     } catch (IOException e) {
-      counters.countNotSent("no-jiffies");
+      counters.countUnsendableChange("no-jiffies");
       return;
     }
     sentScopes.add(entry.key().scope());
@@ -121,7 +121,7 @@ final class LegacyBackupFrameWriter {
     if (key instanceof HttpKey http) {
       sendDelete(http);
     } else if (key instanceof RecentKey recent
-        && checkEncodableAndCountIfSkipped(PairEncoder.refusal(recent))) {
+        && isSendableElseCountRefusal(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -130,7 +130,7 @@ final class LegacyBackupFrameWriter {
   private void sendDelete(HttpKey replicated) throws IOException {
     HttpKey key = indexMapper.toLocalIndexes(replicated);
     if (key == null) {
-      counters.countNotSent(REASON_NO_LOCAL_BACKEND);
+      counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
     HttpSession other = indexMapper.findUnderAlternateKeyForm(replicated);
@@ -139,7 +139,7 @@ final class LegacyBackupFrameWriter {
       // the service's position in pound.cfg. Only one of the two was deleted, so send the remaining
       // session instead of a deletion.
       put(other);
-    } else if (checkEncodableAndCountIfSkipped(PairEncoder.refusal(key))) {
+    } else if (isSendableElseCountRefusal(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, flushIfFullAndGetBuffer());
       counters.countFrame();
     }
@@ -164,8 +164,8 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean checkEncodableAndCountIfSkipped(Optional<String> refusal) {
-    refusal.ifPresent(counters::countNotSent);
+  private boolean isSendableElseCountRefusal(Optional<String> refusal) {
+    refusal.ifPresent(counters::countUnsendableChange);
     return refusal.isEmpty();
   }
 

@@ -65,7 +65,7 @@ final class CatchUpDumpScheduler {
   }
 
   /** Schedules a dump after a write, because Pound may have dropped session events during it. */
-  synchronized void afterWrite(PoundConnection pound) {
+  synchronized void scheduleDumpAfterWrite(PoundConnection pound) {
     long now = System.nanoTime();
     if (now - lastWriteNanos >= BACKOFF_RESET_NANOS) {
       spacing.reset();

@@ -61,7 +61,7 @@ public final class HttpSection {
     Duration quiet =
         http.duration(
             "dump-quiet", Duration.ofMillis(500), Duration.ofMillis(50), Duration.ofMinutes(1));
-    Thinning thinning = readRefreshThrottle(http.section("thinning"));
+    Thinning thinning = readTimestampUpdateThrottle(http.section("thinning"));
     Adopt adopt = http.word("adopt", Adopt.NEWER, Adopt.class);
     return farm ->
         PoundLinkConfig.of(farm)
@@ -98,11 +98,11 @@ public final class HttpSection {
     return path;
   }
 
-  private static Thinning readRefreshThrottle(KindSettings thinning) {
+  private static Thinning readTimestampUpdateThrottle(KindSettings section) {
     Thinning fallback = Thinning.DEFAULT;
     Duration least =
-        thinning.duration("least", fallback.least(), Duration.ofSeconds(1), Duration.ofHours(1));
-    int fraction = thinning.integer("fraction", fallback.fraction(), 2, 1_000);
+        section.duration("least", fallback.least(), Duration.ofSeconds(1), Duration.ofHours(1));
+    int fraction = section.integer("fraction", fallback.fraction(), 2, 1_000);
     return new Thinning(least, fraction, fallback.unknownTtl());
   }
 }

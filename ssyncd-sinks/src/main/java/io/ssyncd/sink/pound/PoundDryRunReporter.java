@@ -29,16 +29,17 @@ record PoundDryRunReporter(
   /**
    * Adds the sessions that would be written to the dry-run report.
    *
-   * @param extra whether to also list examples of sessions that Pound has but the replicated state
-   *     lacks
+   * @param listUnreplicatedSessions whether to also list examples of sessions that Pound has but
+   *     the replicated state lacks
    */
-  void reportPlannedActions(PoundWritePlan plan, boolean extra, ScopeReport.Tally tally) {
+  void reportPlannedActions(
+      PoundWritePlan plan, boolean listUnreplicatedSessions, ScopeReport.Tally tally) {
     for (HttpSession session : plan.toWrite()) {
       tally.planned(
           "write",
           () -> PoundWritePlan.describeSession(session) + ": " + describePoundState(session));
     }
-    if (!extra) {
+    if (!listUnreplicatedSessions) {
       return;
     }
     Set<HttpKey> known = new HashSet<>();
@@ -76,23 +77,26 @@ record PoundDryRunReporter(
    * Adds a note to the report on the sessions that Pound would refuse after a restart with the
    * edited pound.cfg.
    *
-   * @param file the edited configuration; if null, nothing is reported
+   * @param editedConfig the edited configuration; if null, nothing is reported
    */
-  static void describeEffectOfRestart(
-      @Nullable PoundFarm file, List<SessionRecord> records, long nowMs, ScopeReport.Tally tally) {
-    if (file == null) {
+  static void reportSessionsLostOnPoundRestart(
+      @Nullable PoundFarm editedConfig,
+      List<SessionRecord> records,
+      long nowMs,
+      ScopeReport.Tally tally) {
+    if (editedConfig == null) {
       return;
     }
     Map<Reason, Long> lost = new EnumMap<>(Reason.class);
     for (SessionRecord record : records) {
-      Reason reason = file.refusal((HttpSession) record, nowMs);
+      Reason reason = editedConfig.refusal((HttpSession) record, nowMs);
       if (reason != null && reason != Reason.EXPIRED) {
         lost.merge(reason, 1L, Long::sum);
       }
     }
     tally.note(
         "If Pound is restarted with the current "
-            + file.config().file()
+            + editedConfig.config().file()
             + ", "
             + (lost.isEmpty()
                 ? "all sessions keep their backends"

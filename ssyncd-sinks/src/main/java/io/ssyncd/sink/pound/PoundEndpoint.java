@@ -141,7 +141,8 @@ public final class PoundEndpoint implements Endpoint {
     maintenance.ifPresent(
         known -> schedulePeriodically(() -> pollDisabledBackends(known), MAINTENANCE_POLL_MS));
     maintenance.ifPresent(
-        known -> schedulePeriodically(() -> retryPoundctl(known), POUNDCTL_RETRY_MS));
+        known ->
+            schedulePeriodically(() -> retryFailedPoundctlOnStandby(known), POUNDCTL_RETRY_MS));
     link.open();
   }
 
@@ -151,10 +152,10 @@ public final class PoundEndpoint implements Endpoint {
             () -> runLoggingErrors(task), everyMs, everyMs, TimeUnit.MILLISECONDS);
   }
 
-  private void pollDisabledBackends(MaintenanceLink known) {
+  private void pollDisabledBackends(MaintenanceLink backendStateLink) {
     try {
       if (source.reporting()) {
-        known.look();
+        backendStateLink.look();
       }
     } catch (InterruptedException e) {
       // Stop polling, because the thread is interrupted only when this endpoint is closing.
@@ -162,10 +163,10 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  private void retryPoundctl(MaintenanceLink known) {
+  private void retryFailedPoundctlOnStandby(MaintenanceLink backendStateLink) {
     try {
       if (!source.reporting()) {
-        known.askAgain();
+        backendStateLink.askAgain();
       }
     } catch (InterruptedException e) {
       // Skip the retry, because the thread is interrupted only when this endpoint is closing.

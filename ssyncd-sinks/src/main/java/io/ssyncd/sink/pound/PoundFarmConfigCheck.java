@@ -31,7 +31,7 @@ final class PoundFarmConfigCheck {
    * Checks a farm's pound.cfg so that mistakes show before a failover. Problems are only warnings,
    * because the farm may be set up after the daemon starts.
    */
-  private void checkConfigFile(String farm, Path config, boolean hasTool) {
+  private void checkConfigFile(String farm, Path config, boolean isPoundctlConfigured) {
     if (!Files.exists(config)) {
       warnings.add(
           WarningCatalogue.NO_CONFIGURATION.createWarning(
@@ -52,7 +52,7 @@ final class PoundFarmConfigCheck {
                     + " not report which service these sessions belong to, so they are lost at a"
                     + " failover. Move these services into listeners."));
       }
-      if (!hasTool) {
+      if (!isPoundctlConfigured) {
         warnings.add(
             WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
                 "http.farms."

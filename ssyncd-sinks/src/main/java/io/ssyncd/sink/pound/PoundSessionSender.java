@@ -6,7 +6,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.FrameEncoder;
 import io.ssyncd.source.pound.PoundConnection;
-import io.ssyncd.source.pound.PoundTime;
+import io.ssyncd.source.pound.PoundTimestampConverter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -27,13 +27,13 @@ import java.util.concurrent.TimeUnit;
 final class PoundSessionSender {
   private final Feed feed;
   private final PoundSessionView poundSessions;
-  private final PoundTime time;
+  private final PoundTimestampConverter time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
   private final List<HttpSession> chunk = new ArrayList<>();
   private int sent;
   private volatile int remaining = -1;
 
-  PoundSessionSender(Feed feed, PoundSessionView poundSessions, PoundTime time) {
+  PoundSessionSender(Feed feed, PoundSessionView poundSessions, PoundTimestampConverter time) {
     this.time = time;
     this.feed = feed;
     this.poundSessions = poundSessions;
@@ -68,12 +68,12 @@ final class PoundSessionSender {
     try {
       for (HttpSession session : sessions) {
         if (buffer.position() + FrameEncoder.MAX_FRAME > maxChunkBytes && buffer.position() > 0) {
-          flush(pound, order, sessions.size());
+          sendBufferedChunk(pound, order, sessions.size());
         }
         FrameEncoder.write(time.toPoundTime(session), buffer);
         chunk.add(session);
       }
-      flush(pound, order, sessions.size());
+      sendBufferedChunk(pound, order, sessions.size());
       pound.awaitTaken();
       remaining = 0;
     } catch (InterruptedException e) {
@@ -82,9 +82,9 @@ final class PoundSessionSender {
     }
   }
 
-  private void flush(PoundConnection pound, WriteOrder order, int all)
+  private void sendBufferedChunk(PoundConnection pound, WriteOrder order, int totalSessionCount)
       throws IOException, InterruptedException, FencedException {
-    String progress = feed + ": " + sent + " of " + all + " sessions were sent";
+    String progress = feed + ": " + sent + " of " + totalSessionCount + " sessions were sent";
     if (!order.fence().holds()) {
       throw new FencedException(progress + ", then the write stopped: " + order.fence().why());
     }
@@ -105,9 +105,9 @@ final class PoundSessionSender {
     sent += chunk.size();
     // Keep the progress counter above zero even after the last chunk was sent, because the write is
     // not finished until Pound has processed that chunk.
-    remaining = Math.max(1, all - sent);
+    remaining = Math.max(1, totalSessionCount - sent);
     chunk.clear();
-    if (order.routine() && sent < all) {
+    if (order.routine() && sent < totalSessionCount) {
       pound.awaitTaken();
       if (order.serving()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);

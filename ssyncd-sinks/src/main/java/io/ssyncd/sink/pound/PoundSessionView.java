@@ -4,7 +4,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.Mirror;
-import io.ssyncd.source.pound.PoundTime;
+import io.ssyncd.source.pound.PoundTimestampConverter;
 import io.ssyncd.source.pound.SentSessions;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class PoundSessionView {
   private final Mirror mirror;
-  private final PoundTime time;
+  private final PoundTimestampConverter time;
   private final SentSessions written;
   private volatile @Nullable Dump dump;
 
-  PoundSessionView(Mirror mirror, SentSessions written, PoundTime time) {
+  PoundSessionView(Mirror mirror, SentSessions written, PoundTimestampConverter time) {
     this.written = written;
     this.mirror = mirror;
     this.time = time;
@@ -35,16 +35,16 @@ final class PoundSessionView {
    *
    * @return the keys of the written sessions that are missing or outdated in the dump
    */
-  synchronized List<HttpKey> updateFromDump(Dump last) {
+  synchronized List<HttpKey> updateFromDump(Dump latestDump) {
     Dump before = dump;
-    if (before != null && last.generation() <= before.generation()) {
+    if (before != null && latestDump.generation() <= before.generation()) {
       return List.of();
     }
-    dump = last;
+    dump = latestDump;
     List<HttpKey> missing = new ArrayList<>();
     written.removeIf(
         session -> {
-          if (!isConfirmedByDump(session, mirror, last)) {
+          if (!isConfirmedByDump(session, mirror, latestDump)) {
             missing.add(session.key());
           }
           return true;
@@ -67,7 +67,7 @@ final class PoundSessionView {
         sent == null || reported != null && reported.lastAccessMs() > sent.lastAccessMs()
             ? reported
             : sent;
-    return held == null ? null : time.backdateByForwardClockStep(held);
+    return held == null ? null : time.subtractClockJumpFromLastAccess(held);
   }
 
   /** Returns the number of sessions in Pound, or 0 before the first dump. */

@@ -219,7 +219,7 @@ public final class PoundSink implements SessionSink {
     try {
       writer.send(pound, sessions, order);
     } finally {
-      catchUp.afterWrite(pound);
+      catchUp.scheduleDumpAfterWrite(pound);
     }
   }
 
@@ -271,20 +271,20 @@ public final class PoundSink implements SessionSink {
   /**
    * Determines the sessions to write.
    *
-   * @param only the keys to compare, or null to compare all sessions
+   * @param keysToCompare the keys to compare, or null to compare all sessions
    */
   private PoundWritePlan planWrite(
       WriteOrder order,
-      @Nullable Set<HttpKey> only,
+      @Nullable Set<HttpKey> keysToCompare,
       @Nullable PoundFarm farm,
       FarmFile.Description description,
       ScopeReport.Tally tally,
-      Dump before) {
+      Dump dumpBeforeWrite) {
     long now = link.config().clock().clusterMillis();
     List<SessionRecord> records =
-        only == null
+        keysToCompare == null
             ? order.table().records(scope)
-            : DirtySessionKeys.lookUpRecords(only, order.table(), farm);
+            : DirtySessionKeys.lookUpRecords(keysToCompare, order.table(), farm);
     int refreshes =
         order.routine()
             ? MAX_STANDBY_SYNC_REFRESHES
@@ -299,18 +299,19 @@ public final class PoundSink implements SessionSink {
             refreshes,
             order.dryRun() ? key -> {} : changed::add,
             tally);
-    if (only == null) {
-      extraSessionCount = Math.max(0, poundSessions.size() - plan.presentCount());
+    if (keysToCompare == null) {
+      extraSessionCount = Math.max(0, poundSessions.size() - plan.presentInPoundCount());
     } else {
       int all = order.table().counts().getOrDefault(scope, 0);
       tally.unchanged(Math.max(0, all - records.size()));
     }
-    reportExtraSessions(extraSessionCount, tally);
+    reportSessionsOnlyInPound(extraSessionCount, tally);
     if (order.dryRun()) {
       tally.applied(plan.toWrite().size());
-      new PoundDryRunReporter(records, farm, link.mirror(), before)
+      new PoundDryRunReporter(records, farm, link.mirror(), dumpBeforeWrite)
           .reportPlannedActions(plan, extraSessionCount > 0, tally);
-      PoundDryRunReporter.describeEffectOfRestart(link.farm().pending(), records, now, tally);
+      PoundDryRunReporter.reportSessionsLostOnPoundRestart(
+          link.farm().pending(), records, now, tally);
     }
     return plan;
   }
@@ -395,7 +396,7 @@ public final class PoundSink implements SessionSink {
       throw noSessionEventsError(
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
-    Dump now = requireSessionEvents(pound.dump(!order.dryRun()));
+    Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
     if (order.routine() && !order.serving() && !sendingEvents) {
       throw new FencedException(
           feed
@@ -410,22 +411,22 @@ public final class PoundSink implements SessionSink {
     return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
-  private Dump requireSessionEvents(Dump dump) throws IOException {
+  private Dump failIfPoundSendsNoSessionEvents(Dump dump) throws IOException {
     if (dump.liveness() == Dump.Liveness.DEAF) {
       throw noSessionEventsError("");
     }
     return dump;
   }
 
-  private IOException noSessionEventsError(String when) {
+  private IOException noSessionEventsError(String messageSuffix) {
     return new IOException(
         feed
             + ": Pound sends no session events (pound-deaf), so its sessions are unknown; restart"
             + " Pound's worker process"
-            + when);
+            + messageSuffix);
   }
 
-  private void reportExtraSessions(long count, ScopeReport.Tally tally) {
+  private void reportSessionsOnlyInPound(long count, ScopeReport.Tally tally) {
     tally.extra(count);
     if (count > 0) {
       tally.note(
@@ -448,12 +449,12 @@ public final class PoundSink implements SessionSink {
       PoundConnection pound,
       List<HttpSession> sessions,
       @Nullable FarmConfig config,
-      boolean routine,
+      boolean isStandbySync,
       ScopeReport.Tally tally)
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = requireSessionEvents(pound.dumpAndCheckEventDelivery());
+      after = failIfPoundSendsNoSessionEvents(pound.dumpAndCheckEventDelivery());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
@@ -464,7 +465,7 @@ public final class PoundSink implements SessionSink {
     // Skip the check with poundctl during a follower's frequent background writes. poundctl can
     // only list all sessions, which would be too expensive.
     PoundWriteVerifier.PoundctlListing listing =
-        tool.isEmpty() || routine ? null : tool.get().listSessions(sessions, tally);
+        tool.isEmpty() || isStandbySync ? null : tool.get().listSessions(sessions, tally);
     PoundWriteVerifier verifier =
         new PoundWriteVerifier(
             link.mirror(), after, listing, config, link.config().clock().clusterMillis());

@@ -25,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  * @param toWrite the sessions to write, most recently used first, because those clients are the
  *     most likely to return soon
  * @param upToDateCount the number of sessions that are already up to date in Pound
- * @param presentCount the number of replicated sessions that Pound has in any state
+ * @param presentInPoundCount the number of replicated sessions that Pound has in any state
  */
-record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presentCount) {
+record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presentInPoundCount) {
 
   /**
    * Builds a plan by comparing replicated sessions with Pound's.
@@ -36,7 +36,8 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param poundSessions Pound's current sessions
    * @param farm the configuration that Pound loaded, or null if it is unknown
    * @param description explains why the configuration is unknown
-   * @param refreshes the maximum number of {@linkplain #isMinorRefresh minor refreshes} to write
+   * @param refreshes the maximum number of {@linkplain #differsOnlyBySmallTimestampAdvance minor
+   *     refreshes} to write
    * @param refused receives the keys of sessions that cannot be written yet
    * @param tally counts the unchanged and refused sessions
    */
@@ -82,7 +83,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
             () -> local == null ? describeUnmappableSession(session, key) : describeSession(local));
       } else if (local != null
           && inPound != null
-          && isMinorRefresh(inPound, local, farm, nowMs)
+          && differsOnlyBySmallTimestampAdvance(inPound, local, farm, nowMs)
           && refreshesLeft-- <= 0) {
         upToDateCount++;
       } else if (local != null) {
@@ -106,12 +107,12 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * Pound then expires the session slightly early, which affects only a client that returns in the
    * last quarter of the TTL.
    */
-  private static boolean isMinorRefresh(
-      HttpSession inPound, HttpSession local, PoundFarm farm, long nowMs) {
-    FarmConfig.Service service = farm.service(local.key());
+  private static boolean differsOnlyBySmallTimestampAdvance(
+      HttpSession inPound, HttpSession sessionToWrite, PoundFarm farm, long nowMs) {
+    FarmConfig.Service service = farm.service(sessionToWrite.key());
     return service != null
-        && inPound.backend() == local.backend()
-        && local.lastAccessMs() - inPound.lastAccessMs() < service.ttl().toMillis() / 4
+        && inPound.backend() == sessionToWrite.backend()
+        && sessionToWrite.lastAccessMs() - inPound.lastAccessMs() < service.ttl().toMillis() / 4
         && farm.refusal(inPound, nowMs) == null;
   }
 
@@ -166,9 +167,14 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
   }
 
   private static boolean isUpToDate(
-      HttpSession inPound, HttpSession session, @Nullable HttpSession local) {
-    long ahead = lastAccessSeconds(inPound) - lastAccessSeconds(session);
-    return ahead > 0 || (ahead == 0 && local != null && inPound.backend() == local.backend());
+      HttpSession inPound,
+      HttpSession replicatedSession,
+      @Nullable HttpSession mappedToLocalConfig) {
+    long ahead = lastAccessSeconds(inPound) - lastAccessSeconds(replicatedSession);
+    return ahead > 0
+        || (ahead == 0
+            && mappedToLocalConfig != null
+            && inPound.backend() == mappedToLocalConfig.backend());
   }
 
   private static long lastAccessSeconds(HttpSession session) {

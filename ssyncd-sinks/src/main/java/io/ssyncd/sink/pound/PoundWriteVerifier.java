@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 record PoundWriteVerifier(
     Mirror mirror,
-    Dump after,
+    Dump dumpAfterWrite,
     @Nullable PoundctlListing listing,
     @Nullable FarmConfig config,
     long nowMs) {
@@ -36,7 +36,7 @@ record PoundWriteVerifier(
    * report as applied, mismatched or expired.
    */
   void verify(HttpSession wanted, ScopeReport.Tally tally) {
-    HttpSession dumped = mirror.get(wanted.key(), after);
+    HttpSession dumped = mirror.get(wanted.key(), dumpAfterWrite);
     boolean upToDate = dumped != null && PoundWritePlan.isUpToDate(dumped, wanted);
     Long listed = listing == null ? null : listing.listedBackendIndex(wanted.key());
     boolean present = listed == null ? dumped != null : listed != PoundctlListing.NOT_LISTED;
@@ -57,14 +57,15 @@ record PoundWriteVerifier(
     }
   }
 
-  private void reportMissing(HttpSession wanted, boolean byTool, ScopeReport.Tally tally) {
+  private void reportMissing(
+      HttpSession wanted, boolean checkedWithPoundctl, ScopeReport.Tally tally) {
     boolean expired =
         config != null && config.refusal(wanted, nowMs).orElse(null) == Reason.EXPIRED;
     if (expired) {
       tally.refused(Reason.EXPIRED, () -> PoundWritePlan.describeSession(wanted));
     } else {
       tally.mismatched(
-          (byTool
+          (checkedWithPoundctl
                   ? "poundctl does not list the session: "
                   : "the session is missing from Pound after the write: ")
               + PoundWritePlan.describeSession(wanted));

@@ -58,7 +58,8 @@ final class UnmappableSessionDetector {
    * The conditions under which the replicated sessions were last scanned. A change in any of them
    * triggers a new scan.
    */
-  private record ScanInputs(@Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
+  private record SessionScanConditions(
+      @Nullable PoundFarm farm, Optional<String> leadersDigest, long epoch) {}
 
   private final PoundLink link;
   private final Scope scope;
@@ -76,7 +77,7 @@ final class UnmappableSessionDetector {
   private volatile Readiness asLeader = Readiness.READY;
 
   // Only the thread that runs the periodic check accesses the following fields.
-  private @Nullable ScanInputs scanned;
+  private @Nullable SessionScanConditions scanned;
   private Set<Backend> removedEverywhere = Set.of();
 
   UnmappableSessionDetector(PoundLink link) {
@@ -116,8 +117,9 @@ final class UnmappableSessionDetector {
           && put.session() instanceof HttpSession session
           && session.key().scopeName().equals(scope.name())) {
         Reason reason = farm.refusal(session, nowMs);
-        if (reason != null && (reason.isFaultOfHost() || isMissingLocally(reason))) {
-          if (isMissingLocally(reason) && usedNanos.size() < MAX_BACKENDS) {
+        if (reason != null
+            && (reason.isFaultOfHost() || indicatesMissingLocalServiceOrBackend(reason))) {
+          if (indicatesMissingLocalServiceOrBackend(reason) && usedNanos.size() < MAX_BACKENDS) {
             usedNanos.put(new Backend(session), System.nanoTime());
           }
           scanDue.set(true);
@@ -130,7 +132,7 @@ final class UnmappableSessionDetector {
    * Returns whether the reason means that the local pound.cfg lacks the session's listener, service
    * or backend. A disabled backend counts as missing.
    */
-  private static boolean isMissingLocally(Reason reason) {
+  private static boolean indicatesMissingLocalServiceOrBackend(Reason reason) {
     return reason == Reason.UNKNOWN_LISTENER
         || reason == Reason.UNKNOWN_SERVICE
         || reason == Reason.UNKNOWN_BACKEND
@@ -156,7 +158,7 @@ final class UnmappableSessionDetector {
   void scanIfNeeded(TableView table) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
-    ScanInputs inputs = new ScanInputs(farm, leaders, table.epoch());
+    SessionScanConditions inputs = new SessionScanConditions(farm, leaders, table.epoch());
     long now = System.nanoTime();
     boolean newLeader = scanned != null && scanned.epoch() != inputs.epoch();
     usedNanos
@@ -171,8 +173,9 @@ final class UnmappableSessionDetector {
   }
 
   private Map<Reason, Long> countRefusedSessions(
-      TableView table, PoundFarm farm, Optional<String> leaders) {
-    boolean differs = leaders.isPresent() && !leaders.get().equals(farm.config().digest());
+      TableView table, PoundFarm farm, Optional<String> leaderConfigDigest) {
+    boolean differs =
+        leaderConfigDigest.isPresent() && !leaderConfigDigest.get().equals(farm.config().digest());
     long nowMs = link.config().clock().clusterMillis();
     Map<Reason, Long> refused = new EnumMap<>(Reason.class);
     Set<Backend> removed = new HashSet<>();
@@ -183,7 +186,7 @@ final class UnmappableSessionDetector {
         continue;
       }
       boolean counts = reason.isFaultOfHost();
-      if (isMissingLocally(reason)) {
+      if (indicatesMissingLocalServiceOrBackend(reason)) {
         Backend backend = new Backend(session);
         counts =
             usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
@@ -198,7 +201,7 @@ final class UnmappableSessionDetector {
     // Remember the backends that are missing both on this host and on the leader, because an
     // operator removed those on purpose. Remember none if the leader has not reported the checksum
     // of its pound.cfg, because the two files cannot be compared then.
-    removedEverywhere = leaders.isPresent() ? removed : Set.of();
+    removedEverywhere = leaderConfigDigest.isPresent() ? removed : Set.of();
     return refused;
   }
 
@@ -211,11 +214,11 @@ final class UnmappableSessionDetector {
             .max(Map.Entry.comparingByValue())
             .map(each -> buildWarning(each.getKey(), each.getValue()))
             .orElse(null);
-    asFollower = notReadyIfAnyRefusal(refused.keySet().stream());
-    asLeader = notReadyIfAnyRefusal(refused.keySet().stream().filter(Reason::isFaultOfHost));
+    asFollower = readinessFromRefusalReasons(refused.keySet().stream());
+    asLeader = readinessFromRefusalReasons(refused.keySet().stream().filter(Reason::isFaultOfHost));
   }
 
-  private static Readiness notReadyIfAnyRefusal(Stream<Reason> reasons) {
+  private static Readiness readinessFromRefusalReasons(Stream<Reason> reasons) {
     return reasons
         .findFirst()
         .map(reason -> Readiness.notReady("Pound would refuse sessions: " + explain(reason)))

@@ -40,19 +40,19 @@ final class EmptiedRecentTableDetector {
    * Returns the tables that have newly become empty, or an empty set if the next poll is not due
    * yet.
    */
-  Set<Scope> pollIfDue() {
+  Set<Scope> findNewlyEmptiedTablesIfDue() {
     long began = System.nanoTime();
     if (began - dueNanos < 0) {
       return Set.of();
     }
-    Set<Scope> found = findEmptied();
+    Set<Scope> found = findNewlyEmptiedTables();
     long now = System.nanoTime();
     dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
     return found;
   }
 
   /** Returns the tables that have newly become empty, ignoring the poll interval. */
-  Set<Scope> findEmptied() {
+  Set<Scope> findNewlyEmptiedTables() {
     Set<Scope> found = new HashSet<>();
     for (KernelTable table : tables.known()) {
       // Skip a locked table, because it is being written. The next poll checks it.

@@ -39,7 +39,7 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepare(List<PlannedEntry> entries, int from, int maxCount) {
+  public int prepareNextBatch(List<PlannedEntry> entries, int from, int maxCount) {
     buffer.clear();
     lineEndOffsets.clear();
     int next = from;
@@ -56,15 +56,17 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
   }
 
   /**
-   * Appends {@code *addr;ttl;stamp;stamp...}, starting with the timestamp at index {@code first}.
+   * Appends {@code *addr;ttl;stamp;stamp...}, starting with the timestamp at index {@code
+   * firstTimestampIndex}.
    */
-  static void appendLine(PlannedEntry planned, int first, JiffiesMoment moment, ByteBuffer to) {
+  static void appendLine(
+      PlannedEntry planned, int firstTimestampIndex, JiffiesMoment moment, ByteBuffer to) {
     RecentEntry entry = planned.entry();
     to.put((byte) '*');
     planned.address().print(to);
     to.put((byte) ';');
     RecentAddress.decimal(entry.ttl(), to);
-    for (int i = first; i < entry.stamps(); i++) {
+    for (int i = firstTimestampIndex; i < entry.stamps(); i++) {
       to.put((byte) ';');
       RecentAddress.decimal(moment.toJiffies(entry.stampMs(i)), to);
     }

@@ -49,10 +49,10 @@ final class RecentReadiness implements ReadinessPoller.Check {
    * A replicated entry that does not fit into this host's xt_recent table. It is watched to find
    * out whether the leader evicts it too.
    *
-   * @param confirmed true if the entry was still replicated after a waiting period, which shows
+   * @param keptByLeader true if the entry was still replicated after a waiting period, which shows
    *     that the leader's table is larger than this host's
    */
-  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean confirmed) {}
+  private record EntryBeyondCapacity(SessionRecord entry, long sinceNanos, boolean keptByLeader) {}
 
   private final KernelTables tables;
   private final RecentFarmRoutingCheck routing;
@@ -161,7 +161,7 @@ final class RecentReadiness implements ReadinessPoller.Check {
     long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
     EntryBeyondCapacity last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
-      return last.confirmed();
+      return last.keptByLeader();
     }
     boolean keptByLeader = last != null && table.get(last.entry().key()) != null;
     long expiredMs =

@@ -21,7 +21,7 @@ final class RecentReportAnnotator {
     this.tally = tally;
   }
 
-  void noteJiffiesUnavailable(IOException why) {
+  void addNoteOnUnreadableJiffies(IOException why) {
     tally.note(
         "ssyncd cannot restore the age of xt_recent entries. It writes only the entries that the"
             + " kernel table lacks, and marks them as last seen now. Cause: "
@@ -63,7 +63,7 @@ final class RecentReportAnnotator {
   }
 
   /** Adds a note with the number of rows that ssyncd will remove at their original expiry time. */
-  void notePendingRemovals(long rows, TablePolicy policy) {
+  void addNoteOnScheduledRowRemovals(long rows, TablePolicy policy) {
     if (rows > 0 && policy.persistence().isPresent()) {
       tally.note(
           rows
@@ -78,7 +78,7 @@ final class RecentReportAnnotator {
    * Adds notes on what the kernel module cannot restore, and on why the plan skips or removes
    * entries.
    */
-  void notePlanLimitations(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
+  void addNotesOnIncompleteRestore(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
     if (plan.rowsDeletedInClusterCount() > 0) {
       tally.note(
           plan.rowsDeletedInClusterCount()
@@ -91,14 +91,14 @@ final class RecentReportAnnotator {
               + " entries were deleted from the kernel table by a user or another program. ssyncd"
               + " replicates these deletions, so the entries are not restored.");
     }
-    if (context.command() == RecentWriteFormat.LEGACY) {
+    if (context.writeFormat() == RecentWriteFormat.LEGACY) {
       tally.note(
           "This host's xt_recent module is patched with the legacy restore command of the C++"
               + " ssyncd. That command restores at most "
               + LegacyModuleRecentWriter.MAX_STAMPS
               + " hits per IPv4 entry, and only the address of an IPv6 entry.");
     }
-    if (context.command() != RecentWriteFormat.STOCK) {
+    if (context.writeFormat() != RecentWriteFormat.STOCK) {
       return;
     }
     tally.note(
@@ -113,16 +113,18 @@ final class RecentReportAnnotator {
               + " are written to the kernel.");
     }
     long movedClients =
-        plan.obsoleteRows().size() - plan.expiredRowCount() - plan.rowsDeletedInClusterCount();
+        plan.obsoleteRows().size()
+            - plan.rowsRemovedAsExpiredCount()
+            - plan.rowsDeletedInClusterCount();
     if (movedClients > 0) {
       tally.note(
           movedClients
               + " entries that ssyncd wrote are removed, because their clients have since moved to"
               + " another backend and have newer entries in that backend's xt_recent table.");
     }
-    if (plan.expiredRowCount() > 0) {
+    if (plan.rowsRemovedAsExpiredCount() > 0) {
       tally.note(
-          plan.expiredRowCount()
+          plan.rowsRemovedAsExpiredCount()
               + " entries that ssyncd wrote are removed, because they have expired.");
     }
     if (plan.skippedBecauseClientMovedCount() > 0) {

@@ -107,7 +107,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * Returns the number of the table's rows that await removal. The caller must hold the table's
    * lock.
    */
-  int countPendingRows(KernelTable table) {
+  int countRowsAwaitingRemoval(KernelTable table) {
     return configuredEntryLifetime(table).isEmpty()
         ? 0
         : table.stampedUntil(Long.MAX_VALUE, tables.clock().width()).size();
@@ -165,7 +165,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
         } catch (IOException e) {
           failure = failureWarning(table, e);
         } finally {
-          left += countPendingRows(table);
+          left += countRowsAwaitingRemoval(table);
           table.lock().unlock();
         }
       }

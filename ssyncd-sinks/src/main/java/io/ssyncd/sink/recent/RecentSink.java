@@ -97,7 +97,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public Set<Scope> emptied() {
-    return emptied.pollIfDue();
+    return emptied.findNewlyEmptiedTablesIfDue();
   }
 
   @Override
@@ -206,7 +206,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
    * existing and all replicated tables if the request names none. A follower's background write,
    * and a write while this host serves clients, also include the other tables of the same farms.
    */
-  private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> present) {
+  private SortedSet<String> tablesToWrite(WriteOrder order, SortedSet<String> existingTables) {
     SortedSet<String> names = new TreeSet<>();
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
@@ -218,7 +218,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
           names.stream()
               .flatMap(name -> RecentFarmClientIndex.farmKeyFromTableName(name).stream())
               .collect(Collectors.toSet());
-      present.stream()
+      existingTables.stream()
           .filter(
               name ->
                   RecentFarmClientIndex.farmKeyFromTableName(name)
@@ -227,7 +227,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
           .forEach(names::add);
     }
     if (order.scopes().isEmpty()) {
-      names.addAll(present);
+      names.addAll(existingTables);
       order.table().counts().keySet().stream()
           .filter(scope -> scope.kind() == Kind.RECENT && tables.selects(scope.name()))
           .forEach(scope -> names.add(scope.name()));

@@ -49,18 +49,18 @@ final class RecentTableEraser {
   /**
    * Empties tables.
    *
-   * @param present the names of the existing tables
+   * @param existingTables the names of the existing tables
    * @param scopes the tables to empty, or an empty set for all
    * @param onCleared receives each table's name while the table's lock is still held
    * @return the number of deleted rows per table
    * @throws IOException if a table could not be emptied; thrown after all tables were tried
    */
   SortedMap<Scope, Integer> clear(
-      Collection<String> present, Set<Scope> scopes, Consumer<String> onCleared)
+      Collection<String> existingTables, Set<Scope> scopes, Consumer<String> onCleared)
       throws IOException, InterruptedException {
     SortedMap<Scope, Integer> removedCounts = new TreeMap<>();
     ScopeFailures failures = new ScopeFailures("table", "emptied");
-    for (String name : present) {
+    for (String name : existingTables) {
       if (scopes.isEmpty() || scopes.contains(Scope.table(name))) {
         OptionalInt rows =
             runLocked(name, failures, (table, to) -> clearTable(table, to, onCleared));
@@ -85,12 +85,12 @@ final class RecentTableEraser {
   /**
    * Deletes the rows with the given keys.
    *
-   * @param present the names of the existing tables
+   * @param existingTables the names of the existing tables
    * @param keys the entries' keys; keys of other tables are ignored
    * @return the number of deleted rows
    * @throws IOException if a deletion failed; thrown after all tables were tried
    */
-  int deleteEntries(Collection<String> present, Collection<SessionKey> keys)
+  int deleteEntries(Collection<String> existingTables, Collection<SessionKey> keys)
       throws IOException, InterruptedException {
     SortedMap<String, List<RecentAddress>> byTable = new TreeMap<>();
     for (SessionKey key : keys) {
@@ -100,7 +100,7 @@ final class RecentTableEraser {
             .add(RecentAddress.of(recent.address()));
       }
     }
-    byTable.keySet().retainAll(present);
+    byTable.keySet().retainAll(existingTables);
     int deletedCount = 0;
     ScopeFailures failures = new ScopeFailures("table", "purged");
     for (Map.Entry<String, List<RecentAddress>> tableAddresses : byTable.entrySet()) {

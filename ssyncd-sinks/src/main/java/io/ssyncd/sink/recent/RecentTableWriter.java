@@ -70,7 +70,7 @@ final class RecentTableWriter {
       sendPlannedCommands(fence);
       verify(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
-      cacheRowsOfAbortedWrite(e);
+      rememberRowsWrittenBeforeAbort(e);
       throw e;
     } catch (NoSuchFileException e) {
       String example = "the table " + table.name() + " disappeared during the write";
@@ -88,13 +88,13 @@ final class RecentTableWriter {
    * Caches the rows that were written before the write was aborted, so that they are later
    * recognized as written by ssyncd rather than by packets.
    */
-  private void cacheRowsOfAbortedWrite(Exception end) {
+  private void rememberRowsWrittenBeforeAbort(Exception abortCause) {
     boolean unused = Thread.interrupted();
     try {
       verify(
           plan.entriesToWrite().subList(0, done), new ScopeReport.Tally(Scope.table(table.name())));
     } catch (IOException e) {
-      end.addSuppressed(e);
+      abortCause.addSuppressed(e);
     }
   }
 
@@ -112,7 +112,8 @@ final class RecentTableWriter {
       OldestRowEvictor evictor = new OldestRowEvictor(stock);
       while (done < writes.size()) {
         checkNotCancelled(fence);
-        int count = writer.prepare(writes, done, evictor.makeSpaceForNextBatch(writes, done));
+        int count =
+            writer.prepareNextBatch(writes, done, evictor.makeSpaceForNextBatch(writes, done));
         writer.flush(failed::put);
         done += count;
       }
@@ -122,10 +123,10 @@ final class RecentTableWriter {
   private RecentEntryWriter selectWriter(
       TableFiles.Commands commands, StockModuleRecentWriter stock) {
     JiffiesMoment moment = context.moment();
-    if (moment == null || context.command() == RecentWriteFormat.STOCK) {
+    if (moment == null || context.writeFormat() == RecentWriteFormat.STOCK) {
       return stock;
     }
-    return context.command() == RecentWriteFormat.RESTORE
+    return context.writeFormat() == RecentWriteFormat.RESTORE
         ? new PatchedModuleRecentWriter(commands, moment)
         : new LegacyModuleRecentWriter(commands, context.policy().hits(), moment);
   }
@@ -152,7 +153,8 @@ final class RecentTableWriter {
     for (PlannedEntry planned : writes) {
       String refusal = failed.get(planned);
       RecentRow row = rows.get(planned.address());
-      RecentWriteVerifier.VerifiedRow verified = row == null ? null : verifyRow(planned, row);
+      RecentWriteVerifier.RowVerificationResult verified =
+          row == null ? null : verifyRow(planned, row);
       if (refusal != null) {
         tally.mismatched(planned.address() + ": the kernel refused the entry: " + refusal);
       } else if (row == null) {
@@ -162,13 +164,13 @@ final class RecentTableWriter {
         tally.mismatched(planned.address() + ": after the write, the table has " + row);
       } else {
         tally.applied(1);
-        if (verified.stamps() > 0) {
+        if (verified.writtenTimestampCount() > 0) {
           cacheWrittenRow(planned, verified.row());
         }
-        truncatedCount += verified.stamps() < planned.entry().stamps() ? 1 : 0;
+        truncatedCount += verified.writtenTimestampCount() < planned.entry().stamps() ? 1 : 0;
       }
     }
-    if (context.command() != RecentWriteFormat.STOCK && truncatedCount > 0) {
+    if (context.writeFormat() != RecentWriteFormat.STOCK && truncatedCount > 0) {
       tally.note(
           truncatedCount
               + " entries have more hits than the kernel table can store. Only their newest hits"
@@ -186,16 +188,17 @@ final class RecentTableWriter {
 
   private boolean preservesTimestamps(PlannedEntry planned) {
     return context.moment() != null
-        && (context.command() == RecentWriteFormat.RESTORE
-            || (context.command() == RecentWriteFormat.LEGACY && !planned.address().v6()));
+        && (context.writeFormat() == RecentWriteFormat.RESTORE
+            || (context.writeFormat() == RecentWriteFormat.LEGACY && !planned.address().v6()));
   }
 
-  private RecentWriteVerifier.@Nullable VerifiedRow verifyRow(PlannedEntry planned, RecentRow row) {
+  private RecentWriteVerifier.@Nullable RowVerificationResult verifyRow(
+      PlannedEntry planned, RecentRow row) {
     JiffiesMoment moment = context.moment();
     RecentEntry entry = planned.entry();
     return preservesTimestamps(planned) && moment != null
-        ? RecentWriteVerifier.verifyRestored(entry, row, moment)
-        : RecentWriteVerifier.verifyAdded(
+        ? RecentWriteVerifier.verifyRowWrittenWithOriginalTimes(entry, row, moment)
+        : RecentWriteVerifier.verifyRowWrittenWithCurrentTime(
             planned.existingRow(),
             row,
             StockModuleRecentWriter.hitsToWrite(planned, context.policy().hits()),

@@ -125,7 +125,7 @@ final class RecentWriteExecutor {
   private ScopeReport write(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = resetIfRecreatedAndCheckReplicatesDeletions(table);
+    boolean authoritative = refreshAndCheckIfDeletionsAreReplicated(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -139,7 +139,7 @@ final class RecentWriteExecutor {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
     } catch (IOException e) {
       if (!entries.isEmpty()) {
-        notes.noteJiffiesUnavailable(e);
+        notes.addNoteOnUnreadableJiffies(e);
         warnings.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
       }
     }
@@ -163,15 +163,16 @@ final class RecentWriteExecutor {
     notes
         .checkModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
-    notes.notePlanLimitations(plan, context);
+    notes.addNotesOnIncompleteRestore(plan, context);
     addPlanCounts(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
       RecentDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
     } else {
       new RecentTableWriter(tables, table, plan, context, removals).run(order.fence(), tally);
-      markAuthoritativeIfLeader(table);
-      notes.notePendingRemovals(removals.countPendingRows(table), context.policy());
+      enableDeletionReplicationIfLeader(table);
+      notes.addNoteOnScheduledRowRemovals(
+          removals.countRowsAwaitingRemoval(table), context.policy());
     }
     return order.routine() ? tally.report() : logReport(tally.report(), command);
   }
@@ -182,8 +183,7 @@ final class RecentWriteExecutor {
    * @return whether the deletion of a row from this kernel table must be replicated to the cluster,
    *     which is true only on the leader
    */
-  private boolean resetIfRecreatedAndCheckReplicatesDeletions(KernelTable table)
-      throws IOException {
+  private boolean refreshAndCheckIfDeletionsAreReplicated(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }
@@ -195,7 +195,7 @@ final class RecentWriteExecutor {
    * then on, a row that disappears from the kernel table is also deleted from the replicated state.
    * Does nothing after a follower's write.
    */
-  private void markAuthoritativeIfLeader(KernelTable table) {
+  private void enableDeletionReplicationIfLeader(KernelTable table) {
     if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
@@ -204,7 +204,7 @@ final class RecentWriteExecutor {
   private static void addPlanCounts(
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
-        .unchanged(plan.unchangedCount())
+        .unchanged(plan.upToDateEntryCount())
         .removed(plan.evictedUnreplicatedRowCount() + plan.obsoleteRows().size())
         .extra(plan.keptUnreplicatedRows().size())
         .refused(
@@ -220,13 +220,13 @@ final class RecentWriteExecutor {
                 + " entries (ip_list_tot); ssyncd keeps the newest entries");
   }
 
-  private static ScopeReport logReport(ScopeReport report, RecentWriteFormat command) {
+  private static ScopeReport logReport(ScopeReport report, RecentWriteFormat writeFormat) {
     log.info(
         "Write to {} finished: {} written ({} command format), {} unchanged, {} removed, {}"
             + " refused, {} mismatched on read-back, {} only in the kernel.",
         report.scope(),
         report.applied(),
-        command,
+        writeFormat,
         report.unchanged(),
         report.removed(),
         report.refused(),

@@ -67,7 +67,7 @@ final class RecentWriteFormatDetector {
     if (sample == null) {
       return RecentWriteFormat.STOCK;
     }
-    RecentWriteFormat tried = probeLegacyRestore(table, sample, rows, moment);
+    RecentWriteFormat tried = probeSupportForLegacyRestoreCommand(table, sample, rows, moment);
     formatByBuild.put(build, tried);
     log.info(
         "Probed the xt_recent module. Entries will be written with the {} command format.", tried);
@@ -93,7 +93,7 @@ final class RecentWriteFormatDetector {
     return null;
   }
 
-  private RecentWriteFormat probeLegacyRestore(
+  private RecentWriteFormat probeSupportForLegacyRestoreCommand(
       KernelTable table,
       PlannedEntry sample,
       Map<RecentAddress, RecentRow> rows,
@@ -112,7 +112,8 @@ final class RecentWriteFormatDetector {
     }
     RecentRow row = tables.read(table.name()).get(sample.address());
     if (row == null
-        || RecentWriteVerifier.verifyRestored(sample.entry(), row, moment).row() == null) {
+        || RecentWriteVerifier.verifyRowWrittenWithOriginalTimes(sample.entry(), row, moment).row()
+            == null) {
       return RecentWriteFormat.STOCK;
     }
     rows.put(sample.address(), row);

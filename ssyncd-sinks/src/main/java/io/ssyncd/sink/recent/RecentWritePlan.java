@@ -79,7 +79,7 @@ final class RecentWritePlan {
   }
 
   /** Returns how many of the obsolete rows are removed because their entries have expired. */
-  long expiredRowCount() {
+  long rowsRemovedAsExpiredCount() {
     return expiredRowCount;
   }
 
@@ -92,7 +92,7 @@ final class RecentWritePlan {
   }
 
   /** Returns the number of entries whose kernel row is already up to date or newer. */
-  long unchangedCount() {
+  long upToDateEntryCount() {
     return unchanged;
   }
 
@@ -137,7 +137,7 @@ final class RecentWritePlan {
   /**
    * The inputs for planning a write.
    *
-   * @param command the write format that the kernel supports
+   * @param writeFormat the write format that the kernel supports
    * @param policy the table's policy
    * @param newerInOtherTable tests whether another table of the farm has a newer entry for the
    *     client
@@ -155,7 +155,7 @@ final class RecentWritePlan {
    * @param nowMs the current wall-clock time in milliseconds
    */
   record PlanContext(
-      RecentWriteFormat command,
+      RecentWriteFormat writeFormat,
       TablePolicy policy,
       Predicate<RecentEntry> newerInOtherTable,
       Predicate<RecentRow> own,
@@ -252,7 +252,7 @@ final class RecentWritePlan {
 
   /** An entry or an existing row that competes for space in the table. */
   private record TableSlotCandidate(
-      long seenMs,
+      long lastSeenMs,
       RecentAddress address,
       @Nullable RecentRow row,
       @Nullable RecentEntry entry,
@@ -286,7 +286,7 @@ final class RecentWritePlan {
       deletedLocallyCount++;
       return RowStatus.SKIPPED;
     }
-    if (context.command() == RecentWriteFormat.STOCK) {
+    if (context.writeFormat() == RecentWriteFormat.STOCK) {
       if (context.newerInOtherTable().test(entry)) {
         movedClientCount++;
         return RowStatus.SKIPPED;
@@ -316,7 +316,7 @@ final class RecentWritePlan {
     // conversion from wall-clock time to jiffies. Rewrite such a row.
     boolean tooYoung =
         newer > slack
-            && context.command() == RecentWriteFormat.RESTORE
+            && context.writeFormat() == RecentWriteFormat.RESTORE
             && context.untouched().test(row);
     return newer < -slack || tooYoung ? RowStatus.TIMESTAMP_DIFFERS : RowStatus.IN_PLACE;
   }
@@ -344,20 +344,20 @@ final class RecentWritePlan {
    * first.
    */
   private void applyCapacityLimit(List<TableSlotCandidate> candidates, PlanContext context) {
-    candidates.sort(Comparator.comparingLong(TableSlotCandidate::seenMs));
+    candidates.sort(Comparator.comparingLong(TableSlotCandidate::lastSeenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
       TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
-        evictOrRefuse(candidate);
+        evictRowOrSkipEntryForLackOfSpace(candidate);
       } else {
-        keepCandidate(candidate, context);
+        assignTableSlotTo(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void evictOrRefuse(TableSlotCandidate candidate) {
+  private void evictRowOrSkipEntryForLackOfSpace(TableSlotCandidate candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {
@@ -368,7 +368,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void keepCandidate(TableSlotCandidate candidate, PlanContext context) {
+  private void assignTableSlotTo(TableSlotCandidate candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());
@@ -377,7 +377,7 @@ final class RecentWritePlan {
         RecentRow row = candidate.row();
         if (entry != null
             && row != null
-            && context.command() == RecentWriteFormat.STOCK
+            && context.writeFormat() == RecentWriteFormat.STOCK
             && context.wasWrittenBeforeRestart(row)) {
           adopted.add(new PlannedEntry(entry, candidate.address(), row));
         } else if (row != null && !context.wasWrittenBeforeRestart(row)) {

@@ -22,15 +22,16 @@ final class RecentWriteVerifier {
    *
    * @param row the row without the timestamps that later packets added, or null if the row does not
    *     match what was written
-   * @param stamps the number of written timestamps that the row contains
+   * @param writtenTimestampCount the number of written timestamps that the row contains
    */
-  record VerifiedRow(@Nullable RecentRow row, int stamps) {}
+  record RowVerificationResult(@Nullable RecentRow row, int writtenTimestampCount) {}
 
   /**
    * Verifies a write that preserves timestamps. The row's timestamps must match the entry's most
    * recent ones.
    */
-  static VerifiedRow verifyRestored(RecentEntry entry, RecentRow row, JiffiesMoment moment) {
+  static RowVerificationResult verifyRowWrittenWithOriginalTimes(
+      RecentEntry entry, RecentRow row, JiffiesMoment moment) {
     long last = moment.toJiffies(entry.lastSeenMs());
     int writtenStamps = row.stamps();
     while (writtenStamps > 0
@@ -41,17 +42,17 @@ final class RecentWriteVerifier {
     if (writtenStamps > entry.stamps()
         || (writtenStamps == 0 && !fresh)
         || (!fresh && row.ttl() != entry.ttl())) {
-      return new VerifiedRow(null, 0);
+      return new RowVerificationResult(null, 0);
     }
     for (int i = 1; i <= writtenStamps; i++) {
       if (!timestampMatches(
           row.stamp(writtenStamps - i), entry.stampMs(entry.stamps() - i), moment)) {
-        return new VerifiedRow(null, 0);
+        return new RowVerificationResult(null, 0);
       }
     }
     // The write is verified even if none of its timestamps is left in the row, because newer
     // packets may have displaced them all.
-    return new VerifiedRow(
+    return new RowVerificationResult(
         writtenStamps == 0 ? row : keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
@@ -63,7 +64,7 @@ final class RecentWriteVerifier {
    * @param row the row after the write
    * @param hits the number of timestamps that the write added
    */
-  static VerifiedRow verifyAdded(
+  static RowVerificationResult verifyRowWrittenWithCurrentTime(
       @Nullable RecentRow before, RecentRow row, int hits, JiffiesWidth width) {
     int old = 0;
     if (before != null) {
@@ -72,10 +73,10 @@ final class RecentWriteVerifier {
       }
     }
     if (old == row.stamps()) {
-      return new VerifiedRow(null, 0);
+      return new RowVerificationResult(null, 0);
     }
     int writtenStamps = Math.min(row.stamps(), old + hits);
-    return new VerifiedRow(keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
+    return new RowVerificationResult(keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }
 
   /**
@@ -91,11 +92,11 @@ final class RecentWriteVerifier {
         && width.since(least, stamp) <= TOLERANCE_TICKS;
   }
 
-  private static RecentRow keepOnlyOldestTimestamps(RecentRow row, int stamps) {
-    if (stamps == row.stamps()) {
+  private static RecentRow keepOnlyOldestTimestamps(RecentRow row, int countToKeep) {
+    if (countToKeep == row.stamps()) {
       return row;
     }
-    long[] oldestStamps = new long[stamps];
+    long[] oldestStamps = new long[countToKeep];
     Arrays.setAll(oldestStamps, row::stamp);
     return RecentRow.of(row.address(), row.ttl(), oldestStamps);
   }

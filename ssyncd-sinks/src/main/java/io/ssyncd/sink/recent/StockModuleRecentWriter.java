@@ -32,7 +32,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   }
 
   @Override
-  public int prepare(List<PlannedEntry> entries, int from, int maxCount) {
+  public int prepareNextBatch(List<PlannedEntry> entries, int from, int maxCount) {
     chunk = entries.subList(from, Math.min(entries.size(), from + Math.min(CHUNK_SIZE, maxCount)));
     return chunk.size();
   }

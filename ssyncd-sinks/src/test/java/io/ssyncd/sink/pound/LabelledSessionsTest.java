@@ -85,9 +85,9 @@ class LabelledSessionsTest extends PoundFixture {
     Farm farm = farmWithNamedServices();
     PoundSimulator one = pound(farm);
     intake.readsLabels = true;
-    one.add(0, 0, key("anna"), 1);
+    one.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
-    one.add(0, 1, key("ben"), 0);
+    one.addSession(0, 1, key("ben"), 0);
     awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(replicatedSessions().keySet()).allMatch(key -> key.listener() == 0x8000_0050L);
     endpoint.close();
@@ -107,7 +107,7 @@ class LabelledSessionsTest extends PoundFixture {
   void standbyWarnsAboutRenamedServiceBeforeWriting() throws Exception {
     PoundSimulator one = pound(farmWithNamedServices());
     intake.readsLabels = true;
-    one.add(0, 0, key("anna"), 1);
+    one.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.close();
@@ -135,13 +135,13 @@ class LabelledSessionsTest extends PoundFixture {
   void writesNewerRecordWhenSessionIsStoredByBothStableIdAndConfigPosition() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
-    pound.add(0, 0, key("anna"), 1);
+    pound.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.source().stop();
     table.put(session(0, 0, 0, "anna", 100));
     assertThat(write(endpoint).complete()).isTrue();
-    pound.delete(0, 0, key("anna"));
+    pound.deleteSession(0, 0, key("anna"));
     awaitWithTimeout()
         .until(
             () -> {
@@ -161,10 +161,10 @@ class LabelledSessionsTest extends PoundFixture {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
-    pound.add(0, 0, key("anna"), 0);
+    pound.addSession(0, 0, key("anna"), 0);
     awaitWithTimeout().until(() -> table.size() == 1);
     nowS.addAndGet(20);
-    pound.touch(0, 0, key("anna"));
+    pound.refreshSession(0, 0, key("anna"));
     awaitWithTimeout()
         .until(
             () ->
@@ -179,7 +179,7 @@ class LabelledSessionsTest extends PoundFixture {
   @Test
   void migratesSessionsToStableIdsWhenAllMembersSupportStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    pound.add(0, 0, key("anna"), 1);
+    pound.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     awaitReplicated(pound);
     HttpSession gone = session(0, 7, 0, "of a service that is not there", 10);
@@ -188,7 +188,7 @@ class LabelledSessionsTest extends PoundFixture {
     awaitWithTimeout().until(() -> !table.asMap().containsKey(httpKey(0, 0, "anna")));
     assertThat(replicatedSessions()).hasSize(2).containsEntry(gone.key(), gone);
     assertThat(endpoint.part(replicatedSession("anna").key()).text("serviceName")).isEqualTo("web");
-    pound.add(0, 1, key("ben"), 0);
+    pound.addSession(0, 1, key("ben"), 0);
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(replicatedSessions()).doesNotContainKey(httpKey(0, 1, "ben"));
   }
@@ -198,7 +198,7 @@ class LabelledSessionsTest extends PoundFixture {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
-    pound.add(0, 1, key("ben"), 1);
+    pound.addSession(0, 1, key("ben"), 1);
     awaitWithTimeout().until(() -> table.size() == 1);
 
     HttpSession byLabel = replicatedSession("ben");
@@ -215,7 +215,7 @@ class LabelledSessionsTest extends PoundFixture {
   @Test
   void newerLocalSessionSurvivesMigrationToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    pound.add(0, 0, key("anna"), 1);
+    pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 0, "anna", 100));
     Map<Object, Mutation> pending = Collections.synchronizedMap(new LinkedHashMap<>());
     Intake slow = new CoalescingIntake(table, pending);
@@ -236,10 +236,10 @@ class LabelledSessionsTest extends PoundFixture {
   void delayedDeletionKeepsWaitingWhenSessionsMigrateToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     PoundEndpoint endpoint = startIngest();
-    pound.add(0, 0, key("anna"), 1);
-    pound.add(0, 0, key("ben"), 1);
+    pound.addSession(0, 0, key("anna"), 1);
+    pound.addSession(0, 0, key("ben"), 1);
     awaitReplicated(pound);
-    pound.delete(0, 0, key("anna"));
+    pound.deleteSession(0, 0, key("anna"));
     awaitWithTimeout().until(() -> ((PoundSource) endpoint.source()).counters().held() == 1);
 
     intake.readsLabels = true;
@@ -255,7 +255,7 @@ class LabelledSessionsTest extends PoundFixture {
   @Test
   void uncommittedLastAccessUpdateSurvivesMigrationToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    pound.add(0, 0, key("anna"), 1);
+    pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));
     InFlightBatchIntake log = new InFlightBatchIntake(table);
     PoundEndpoint endpoint = endpoint();

@@ -61,7 +61,7 @@ class PoundClockTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     PoundSource source = source(endpoint);
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 0));
 
@@ -81,8 +81,8 @@ class PoundClockTest extends PoundFixture {
   void sessionsExpiredByForwardClockStepStayReplicated() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
 
     stepClock(endpoint, HOUR_S);
@@ -98,10 +98,10 @@ class PoundClockTest extends PoundFixture {
   void forwardClockStepDoesNotShortenDeletionDelay() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
-    pound.delete(0, 0, key("a"));
+    pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> source(endpoint).counters().held() == 1);
 
     stepClock(endpoint, HOUR_S);
@@ -116,12 +116,12 @@ class PoundClockTest extends PoundFixture {
   void replicatesSessionDeletionAfterSmallForwardClockStep() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
     advanceTime(10);
     stepClock(endpoint, 2);
-    pound.delete(0, 0, key("a"));
+    pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> source(endpoint).counters().held() == 1);
     advanceTime(60);
     awaitReplicated(pound);
@@ -131,13 +131,13 @@ class PoundClockTest extends PoundFixture {
   void replicatesCorrectLastAccessTimeAfterClockStepsBackward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
 
     stepClock(endpoint, -HOUR_S);
     advanceTime(100);
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("new"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("new"));
 
     awaitWithTimeout().until(() -> table.size() == 2);
     long correctTimeMs = (nowS.get() + HOUR_S) * 1000;
@@ -150,11 +150,11 @@ class PoundClockTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     stepClock(endpoint, HOUR_S);
-    pound.add(0, 0, key("a"), 0);
+    pound.addSession(0, 0, key("a"), 0);
     awaitReplicated(pound);
 
     stepClock(endpoint, -HOUR_S);
-    pound.add(0, 0, key("a"), 1);
+    pound.addSession(0, 0, key("a"), 1);
 
     awaitReplicated(pound);
   }
@@ -163,11 +163,11 @@ class PoundClockTest extends PoundFixture {
   void clusterKeepsIdleSessionWhenClockStepMakesBusyPoundExpireItEarly() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
-    pound.request(0, 0, key("idle"));
+    pound.simulateClientRequest(0, 0, key("idle"));
     awaitReplicated(pound);
 
     stepClock(endpoint, HOUR_S);
-    pound.request(0, 0, key("busy"));
+    pound.simulateClientRequest(0, 0, key("busy"));
     pound.expireSessions();
 
     awaitWithTimeout().until(() -> source(endpoint).counters().heldMassDropped() == 1);
@@ -180,7 +180,7 @@ class PoundClockTest extends PoundFixture {
   void leaderRewritesSessionsToPoundWhenClockStepsForward() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
     write(endpoint);
     long usedMs = lastAccessMs("a");
@@ -194,7 +194,7 @@ class PoundClockTest extends PoundFixture {
     assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "a"));
 
     startIngest(endpoint);
-    pound.request(0, 0, key("new"));
+    pound.simulateClientRequest(0, 0, key("new"));
     awaitWithTimeout().until(() -> table.size() == 2);
     assertThat(lastAccessMs("a")).isEqualTo(usedMs);
     assertThat(lastAccessMs("new")).as("in cluster time").isEqualTo(usedMs);
@@ -234,7 +234,7 @@ class PoundClockTest extends PoundFixture {
   void dumpAfterBackwardClockStepDoesNotMoveSessionsIntoTheFuture() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
     long usedMs = lastAccessMs("a");
 
@@ -251,7 +251,7 @@ class PoundClockTest extends PoundFixture {
   void capsFutureTimestampOfPreexistingSessionAtCurrentTime() throws Exception {
     PoundSimulator pound = startPound();
     nowS.addAndGet(HOUR_S);
-    pound.add(0, 0, key("a"), 0);
+    pound.addSession(0, 0, key("a"), 0);
     nowS.addAndGet(-HOUR_S);
 
     startEndpointWithSteppableClock();

@@ -159,7 +159,7 @@ abstract class PoundFixture {
             simulatorSession.service(),
             Bytes.of(simulatorSession.key())),
         simulatorSession.backend(),
-        Bytes.utf8(simulatorSession.content()),
+        Bytes.utf8(simulatorSession.backendAddress()),
         simulatorSession.lastAccess() * 1000);
   }
 

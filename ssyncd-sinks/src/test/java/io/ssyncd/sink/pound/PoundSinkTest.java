@@ -85,7 +85,7 @@ class PoundSinkTest extends PoundFixture {
     assertThat(pound.stats().dumps()).isEqualTo(dumps);
     assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
 
-    pound.delete(0, 0, key("new1"));
+    pound.deleteSession(0, 0, key("new1"));
     awaitWithTimeout()
         .until(
             () -> endpoint.source().status().events() > 0 && sessionsIn(pound).size() == MANY + 4);
@@ -111,7 +111,7 @@ class PoundSinkTest extends PoundFixture {
     assertThat(endpoint.sink().emptied()).isEmpty();
 
     for (int i = 0; i < count; i++) {
-      pound.delete(0, 0, key("k" + i));
+      pound.deleteSession(0, 0, key("k" + i));
     }
     awaitWithTimeout().until(() -> !endpoint.sink().emptied().isEmpty());
 
@@ -127,7 +127,7 @@ class PoundSinkTest extends PoundFixture {
     awaitLive(endpoint);
     replicateManySessions();
     assertThat(write(endpoint).applied()).isEqualTo(MANY);
-    pound.request(0, 0, key("its-client"));
+    pound.simulateClientRequest(0, 0, key("its-client"));
     commit(endpoint, session(0, 0, 1, "new", 0));
     long dumps = pound.stats().dumps();
     WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);
@@ -181,7 +181,7 @@ class PoundSinkTest extends PoundFixture {
     assertThatThrownBy(() -> endpoint.sink().write(interruptedOrder))
         .hasMessageContaining("were sent");
     awaitWithTimeout().until(() -> !sessionsIn(pound).isEmpty());
-    pound.add(0, 0, key("used-since"), 1);
+    pound.addSession(0, 0, key("used-since"), 1);
     table.put(session(0, 0, 0, "used-since", 7));
 
     WriteOrder standbySyncOrder =
@@ -238,10 +238,10 @@ class PoundSinkTest extends PoundFixture {
   @Test
   void writesOnlyMissingOrOlderSessions() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("same"), 0);
-    pound.add(0, 0, key("newer-there"), 1);
-    pound.add(0, 0, key("other-backend"), 1);
-    pound.add(0, 0, key("extra"), 1);
+    pound.addSession(0, 0, key("same"), 0);
+    pound.addSession(0, 0, key("newer-there"), 1);
+    pound.addSession(0, 0, key("other-backend"), 1);
+    pound.addSession(0, 0, key("extra"), 1);
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     table.put(session(0, 0, 0, "same", 0));
@@ -297,7 +297,7 @@ class PoundSinkTest extends PoundFixture {
     long writes = pound.stats().writes();
     table.put(session(0, 0, 0, "a", 1));
     table.put(session(9, 0, 0, "b", 1));
-    pound.add(0, 1, key("stranger"), 0);
+    pound.addSession(0, 1, key("stranger"), 0);
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     ScopeReport report = endpoint.sink().write(order(true)).get(0);
     assertThat(report.planned()).hasSize(2).noneMatch(text -> text.contains("stranger"));
@@ -314,7 +314,7 @@ class PoundSinkTest extends PoundFixture {
   @Test
   void refusesAllWritesWithoutPoundConfiguration() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("there"), 0);
+    pound.addSession(0, 0, key("there"), 0);
     PoundEndpoint endpoint =
         closeAfterTest(new PoundEndpoint(config(), Optional.of(directory.resolve("nowhere.cfg"))));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
@@ -359,7 +359,7 @@ class PoundSinkTest extends PoundFixture {
   @Test
   void refusesWritesWhenConfigFileIsNewerThanPoundProcess() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("there"), 0);
+    pound.addSession(0, 0, key("there"), 0);
     // Rewriting the configuration file above made it newer than the Pound process.
     Files.writeString(cfg, Files.readString(cfg));
     PoundEndpoint endpoint = endpoint();

@@ -29,7 +29,7 @@ class PoundSourceTest extends PoundFixture {
     startIngest();
     awaitReplicated(pound);
     pound.generateTraffic(100, "after");
-    pound.add(1, 0, key("by-hand"), 1);
+    pound.addSession(1, 0, key("by-hand"), 1);
     awaitReplicated(pound);
     assertThat(table.size()).isEqualTo(201);
   }
@@ -61,9 +61,9 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     startIngest();
     for (int i = 0; i < 30; i++) {
-      pound.request(0, 0, key("a" + i));
+      pound.simulateClientRequest(0, 0, key("a" + i));
     }
-    pound.request(0, 1, key("b"));
+    pound.simulateClientRequest(0, 1, key("b"));
     awaitReplicated(pound);
     assertThat(table.size()).isEqualTo(31);
   }
@@ -71,8 +71,8 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void newerOfLocalAndReplicatedSessionWins() throws Exception {
     PoundSimulator pound = startPound();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     table.put(session(0, 0, 0, "a", 10));
     table.put(session(0, 0, 0, "b", -5));
     table.put(session(0, 0, 0, "absent", 10));
@@ -91,19 +91,19 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey key = httpKey(0, 0, "a");
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
     HttpSession first = sessionsIn(pound).get(key);
     for (int i = 0; i < 14; i++) {
       nowS.incrementAndGet();
-      pound.request(0, 0, key("a"));
+      pound.simulateClientRequest(0, 0, key("a"));
     }
     awaitWithTimeout().until(() -> counters(endpoint).thinned() == 14);
     assertThat(table.get(key)).isEqualTo(first);
     // Now 15 seconds have passed, which is one twentieth of the 300-second TTL, so this refresh is
     // replicated.
     nowS.incrementAndGet();
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitReplicated(pound);
     assertThat(intake.puts).hasValue(2);
   }
@@ -112,9 +112,9 @@ class PoundSourceTest extends PoundFixture {
   void replicatesBackendChangeImmediately() throws Exception {
     PoundSimulator pound = startPound();
     startIngest();
-    pound.add(0, 0, key("a"), 0);
+    pound.addSession(0, 0, key("a"), 0);
     awaitReplicated(pound);
-    pound.add(0, 0, key("a"), 1);
+    pound.addSession(0, 0, key("a"), 1);
     awaitReplicated(pound);
   }
 
@@ -122,8 +122,8 @@ class PoundSourceTest extends PoundFixture {
   void replicatesDeletionOfExpiredSessionImmediately() throws Exception {
     PoundSimulator pound = startPound();
     startIngest();
-    pound.request(0, 0, key("a"));
-    pound.request(1, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(1, 0, key("b"));
     awaitReplicated(pound);
     nowS.addAndGet(61);
     pound.expireSessions();
@@ -135,10 +135,10 @@ class PoundSourceTest extends PoundFixture {
   void delaysDeletionOfUnexpiredSession() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
-    pound.delete(0, 0, key("a"));
+    pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
     nowS.addAndGet(59);
     ((PoundSource) endpoint.source()).tick();
@@ -152,13 +152,13 @@ class PoundSourceTest extends PoundFixture {
   void cancelsDelayedDeletionWhenSessionReappears() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
-    pound.delete(0, 0, key("a"));
+    pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
     nowS.addAndGet(30);
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).heldReturned() == 1);
     nowS.addAndGet(60);
     ((PoundSource) endpoint.source()).tick();
@@ -171,13 +171,13 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     for (int i = 0; i < 40; i++) {
-      pound.add(0, 0, key("a" + i), i % 2);
-      pound.add(0, 1, key("b" + i), i % 2);
+      pound.addSession(0, 0, key("a" + i), i % 2);
+      pound.addSession(0, 1, key("b" + i), i % 2);
     }
     awaitReplicated(pound);
-    pound.killBackend(0, 0, 0);
-    pound.killBackend(0, 1, 0);
-    pound.killBackend(0, 0, 1);
+    pound.markBackendDeadAndDeleteSessions(0, 0, 0);
+    pound.markBackendDeadAndDeleteSessions(0, 1, 0);
+    pound.markBackendDeadAndDeleteSessions(0, 0, 1);
     awaitWithTimeout().until(() -> counters(endpoint).heldMassDropped() == 40);
     nowS.addAndGet(60);
     // The second service still has a live backend, so its deletions are replicated.
@@ -191,16 +191,16 @@ class PoundSourceTest extends PoundFixture {
   void discardsDelayedDeletionsWhenSourceStops() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.request(0, 0, key("a"));
-    pound.request(0, 0, key("b"));
+    pound.simulateClientRequest(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("b"));
     awaitReplicated(pound);
-    pound.delete(0, 0, key("a"));
+    pound.deleteSession(0, 0, key("a"));
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
     endpoint.source().stop();
     assertThat(counters(endpoint).held()).isZero();
     nowS.addAndGet(61);
     endpoint.source().start(intake);
-    pound.request(0, 0, key("c"));
+    pound.simulateClientRequest(0, 0, key("c"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(intake.deletes).hasValue(0);
   }
@@ -210,7 +210,7 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     endpoint.source().stop();
-    pound.request(0, 0, key("a"));
+    pound.simulateClientRequest(0, 0, key("a"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     assertThat(table.size()).isZero();
   }
@@ -219,7 +219,7 @@ class PoundSourceTest extends PoundFixture {
   void deletesSessionUnknownToPoundAfterTtlPlusGracePeriod() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
-    pound.request(0, 0, key("used"));
+    pound.simulateClientRequest(0, 0, key("used"));
     awaitReplicated(pound);
     table.put(session(0, 0, 0, "left", 300 + 15 + 180));
     // The session "used" looks expired above, as if its refresh were not yet committed. Pound still
@@ -243,7 +243,7 @@ class PoundSourceTest extends PoundFixture {
   void ignoresTtlFromConfigFileThatPoundHasNotLoaded() throws Exception {
     Files.setLastModifiedTime(cfg, FileTime.from(Instant.now().plusSeconds(1)));
     PoundSimulator pound = startPound();
-    pound.request(0, 0, key("idle"));
+    pound.simulateClientRequest(0, 0, key("idle"));
     nowS.addAndGet(100_000);
     PoundEndpoint endpoint = endpoint();
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
@@ -342,7 +342,7 @@ class PoundSourceTest extends PoundFixture {
     intake.full = true;
     // The traffic generator above would block forever if the source stopped reading events.
     pound.generateTraffic(20_000, "more");
-    pound.delete(0, 0, key("early0"));
+    pound.deleteSession(0, 0, key("early0"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 20_049);
     assertThat(intake.refusals).hasValue(1);
     assertThat(table.size()).isEqualTo(50);
@@ -444,8 +444,8 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void existingSessionsAreIgnoredUntilUsedWhenAdoptPolicyIsNever() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("unknown"), 0);
-    pound.add(0, 0, key("newer"), 1);
+    pound.addSession(0, 0, key("unknown"), 0);
+    pound.addSession(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
     final HttpSession known = (HttpSession) table.get(httpKey(0, 0, "newer"));
     PoundEndpoint endpoint = startIngest(endpoint(config().withAdopt(Adopt.NEVER)));
@@ -458,12 +458,12 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
     nowS.addAndGet(100);
-    pound.request(0, 0, key("unknown"));
+    pound.simulateClientRequest(0, 0, key("unknown"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "unknown")) != null);
     assertThat(table.get(httpKey(0, 0, "newer"))).isEqualTo(known);
-    pound.request(0, 0, key("newer"));
+    pound.simulateClientRequest(0, 0, key("newer"));
     awaitWithTimeout().until(() -> !known.equals(table.get(httpKey(0, 0, "newer"))));
-    pound.request(0, 0, key("fresh"));
+    pound.simulateClientRequest(0, 0, key("fresh"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(endpoint.source().notAdopted()).isEqualTo(2);
   }
@@ -475,20 +475,20 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void replicatesPurgedSessionAgainOnlyWhenItsClientReturns() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("purged"), 0);
-    pound.add(0, 0, key("used since"), 0);
+    pound.addSession(0, 0, key("purged"), 0);
+    pound.addSession(0, 0, key("used since"), 0);
     table.dropped.put(httpKey(0, 0, "purged"), nowS.get() * 1000L);
     table.dropped.put(httpKey(0, 0, "used since"), nowS.get() * 1000L - 60_000);
     PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "used since")) != null);
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
-    pound.request(0, 0, key("fresh"));
+    pound.simulateClientRequest(0, 0, key("fresh"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "fresh")) != null);
     assertThat(table.get(httpKey(0, 0, "purged"))).isNull();
 
     nowS.addAndGet(100);
-    pound.request(0, 0, key("purged"));
+    pound.simulateClientRequest(0, 0, key("purged"));
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "purged")) != null);
   }
 
@@ -497,14 +497,14 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest();
     HttpKey purged = httpKey(0, 0, "purged");
-    pound.request(0, 0, key("purged"));
+    pound.simulateClientRequest(0, 0, key("purged"));
     awaitReplicated(pound);
 
     table.dropped.put(purged, nowS.get() * 1000L);
     assertThat(intake.offer(new Mutation.Delete(purged))).isTrue();
     assertThat(endpoint.forget(List.of(purged))).isZero();
     nowS.addAndGet(1);
-    pound.request(0, 0, key("purged"));
+    pound.simulateClientRequest(0, 0, key("purged"));
 
     awaitWithTimeout().until(() -> table.get(purged) != null);
   }
@@ -512,8 +512,8 @@ class PoundSourceTest extends PoundFixture {
   @Test
   void replicatesExistingPoundSessionsByDefaultIfClusterCopyIsMissingOrOlder() throws Exception {
     PoundSimulator pound = startPound();
-    pound.add(0, 0, key("unknown"), 0);
-    pound.add(0, 0, key("newer"), 1);
+    pound.addSession(0, 0, key("unknown"), 0);
+    pound.addSession(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
     table.put(session(0, 0, 0, "only-here", 50));
     PoundEndpoint endpoint = startIngest();

@@ -142,20 +142,20 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @Test
   void reportsEachTableRecreationOnce() throws Exception {
     EmptiedRecentTableDetector emptied = new EmptiedRecentTableDetector(tables);
-    assertThat(emptied.findEmptied()).as("before a write").isEmpty();
+    assertThat(emptied.findNewlyEmptiedTables()).as("before a write").isEmpty();
     replicateEntry("T", v4(1), 1000);
     writeTableT();
-    assertThat(emptied.findEmptied()).isEmpty();
+    assertThat(emptied.findNewlyEmptiedTables()).isEmpty();
     for (int i = 0; i < 2; i++) {
       kernel.drop("T");
-      assertThat(emptied.findEmptied()).as("while it is gone").isEmpty();
+      assertThat(emptied.findNewlyEmptiedTables()).as("while it is gone").isEmpty();
       kernel.createTable("T");
-      assertThat(emptied.findEmptied()).containsExactly(Scope.table("T"));
-      assertThat(emptied.findEmptied()).as("told already").isEmpty();
+      assertThat(emptied.findNewlyEmptiedTables()).containsExactly(Scope.table("T"));
+      assertThat(emptied.findNewlyEmptiedTables()).as("told already").isEmpty();
       assertThat(writeTableT().applied()).isEqualTo(1);
-      assertThat(emptied.findEmptied()).isEmpty();
+      assertThat(emptied.findNewlyEmptiedTables()).isEmpty();
     }
     sink.clear(Set.of(), name -> {});
-    assertThat(emptied.findEmptied()).as("on an operator's word").isEmpty();
+    assertThat(emptied.findNewlyEmptiedTables()).as("on an operator's word").isEmpty();
   }
 }

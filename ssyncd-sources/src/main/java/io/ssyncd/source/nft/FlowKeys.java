@@ -27,10 +27,10 @@ final class FlowKeys {
   }
 
   private static void addCandidateKey(
-      FieldTypes type, Flow flow, int port, int otherPort, Set<Bytes> to) {
+      FieldTypes type, Flow flow, int firstPortInKey, int secondPortInKey, Set<Bytes> to) {
     ByteBuffer key = ByteBuffer.allocate(type.bytes());
     boolean client = true;
-    int nextPort = port;
+    int nextPort = firstPortInKey;
     for (FieldType field : type.fields()) {
       int end = Math.min(key.limit(), key.position() + (field.bytes() + 3 & ~3));
       switch (field) {
@@ -45,7 +45,7 @@ final class FlowKeys {
         case INET_PROTO -> key.put((byte) flow.protocol());
         case INET_SERVICE -> {
           key.putShort((short) nextPort);
-          nextPort = otherPort;
+          nextPort = secondPortInKey;
         }
         default -> {
           return;

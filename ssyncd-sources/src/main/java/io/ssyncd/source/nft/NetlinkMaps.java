@@ -140,8 +140,8 @@ final class NetlinkMaps implements NftMaps {
    * re-created meanwhile. A map's identity combines the kernel's IDs (handles) of the map and of
    * its table, so both IDs must come from the same version of the ruleset.
    */
-  private List<MapShape> readDeclarationsFromStableRuleset(String what, DeclarationQuery query)
-      throws IOException {
+  private List<MapShape> readDeclarationsFromStableRuleset(
+      String errorContext, DeclarationQuery query) throws IOException {
     Map<MapName, Long> before = readTableHandles();
     for (int i = 0; i < MAX_ATTEMPTS; i++) {
       List<NftSetDeclaration> found = new ArrayList<>();
@@ -157,7 +157,7 @@ final class NetlinkMaps implements NftMaps {
       }
       before = tables;
     }
-    throw new IOException(what + ": the ruleset changed during every attempt to read it");
+    throw new IOException(errorContext + ": the ruleset changed during every attempt to read it");
   }
 
   @Override
@@ -280,23 +280,23 @@ final class NetlinkMaps implements NftMaps {
   /**
    * Sends the pending requests for individual objects.
    *
-   * @param what the subject to name in an error
+   * @param errorContext the subject to name in an error
    * @return whether all requested objects exist
    */
-  private boolean sendGetRequests(String what, NetlinkSocket.ResponseHandler found)
-      throws IOException {
+  private boolean sendGetRequests(
+      String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] all = {true};
     socket.sendAndReceive(
-        what,
+        errorContext,
         out.requestAck(),
         out.lastSequence(),
         response -> {
           if (!response.isEndOfResponse()) {
-            found.onMessage(response);
+            responseHandler.onMessage(response);
           } else if (response.error() == Errno.ENOENT.intValue()) {
             all[0] = false;
           } else {
-            throwOnError(what, response.error());
+            throwOnError(errorContext, response.error());
           }
         });
     return all[0];
@@ -307,21 +307,21 @@ final class NetlinkMaps implements NftMaps {
    *
    * @return false if the ruleset changed during the dump
    */
-  private boolean sendDumpRequest(String what, NetlinkSocket.ResponseHandler each)
-      throws IOException {
+  private boolean sendDumpRequest(
+      String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
     boolean[] consistent = {true};
     socket.sendAndReceive(
-        what,
+        errorContext,
         out,
         out.lastSequence(),
         response -> {
           consistent[0] &= !response.isDumpInterrupted();
           if (!response.isEndOfResponse()) {
-            each.onMessage(response);
+            responseHandler.onMessage(response);
           } else if (response.error() == Errno.ENOENT.intValue()) {
-            throw new NoSuchFileException(what);
+            throw new NoSuchFileException(errorContext);
           } else {
-            throwOnError(what, response.error());
+            throwOnError(errorContext, response.error());
           }
         });
     return consistent[0];

@@ -43,15 +43,15 @@ final class NetlinkRequestBuilder {
   /**
    * Starts a new message.
    *
-   * @param resource the value of the header's {@code res_id} field: the netfilter subsystem ID in a
-   *     message that begins or ends a transaction, and 0 in all other messages
+   * @param subsystemId the value of the header's {@code res_id} field: the netfilter subsystem ID
+   *     in a message that begins or ends a transaction, and 0 in all other messages
    */
-  NetlinkRequestBuilder beginMessage(int type, int flags, int family, int resource) {
+  NetlinkRequestBuilder beginMessage(int type, int flags, int family, int subsystemId) {
     ensureCapacity(HEADER_RESERVE_BYTES);
     messageStart = out.position();
     out.putInt(0).putShort((short) type).putShort((short) (REQUEST | flags));
     out.putInt(++sequence).putInt(0);
-    out.put((byte) family).put((byte) 0).put((byte) (resource >> 8)).put((byte) resource);
+    out.put((byte) family).put((byte) 0).put((byte) (subsystemId >> 8)).put((byte) subsystemId);
     return this;
   }
 

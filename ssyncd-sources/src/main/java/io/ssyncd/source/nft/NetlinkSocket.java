@@ -190,22 +190,26 @@ final class NetlinkSocket implements Closeable {
    * Sends the requests in one datagram, and passes the responses to the handler until the last
    * expected response is complete.
    *
-   * @param what the subject to name in a timeout error
-   * @param last the sequence number of the last request that gets a response
+   * @param errorContext the subject to name in a timeout error
+   * @param lastSequenceNumber the sequence number of the last request that gets a response
    */
   void sendAndReceive(
-      String what, NetlinkRequestBuilder requests, int last, ResponseHandler handler)
+      String errorContext,
+      NetlinkRequestBuilder requests,
+      int lastSequenceNumber,
+      ResponseHandler handler)
       throws IOException {
     send(requests.toBuffer());
-    ByteBuffer datagram = receive(what);
+    ByteBuffer datagram = receive(errorContext);
     try {
-      while (!dispatchResponses(datagram, requests.firstSequence(), last, handler)) {
-        datagram = receive(what);
+      while (!dispatchResponses(datagram, requests.firstSequence(), lastSequenceNumber, handler)) {
+        datagram = receive(errorContext);
       }
     } catch (RuntimeException e) {
       // Read the rest of the dump, because an unfinished dump keeps the socket busy.
-      while (!dispatchResponses(datagram, requests.firstSequence(), last, message -> {})) {
-        datagram = receive(what);
+      while (!dispatchResponses(
+          datagram, requests.firstSequence(), lastSequenceNumber, message -> {})) {
+        datagram = receive(errorContext);
       }
       throw e;
     }
@@ -289,16 +293,17 @@ final class NetlinkSocket implements Closeable {
   /**
    * Sets the size of the socket's send or receive buffer; see socket(7).
    *
-   * @param forcing the socket option to try first, such as SO_RCVBUFFORCE. It needs CAP_NET_ADMIN
-   *     in the initial user namespace, so it fails in an unprivileged container.
-   * @param plain the fallback option, such as SO_RCVBUF. The kernel caps its value at {@code
-   *     net.core.rmem_max} or {@code wmem_max}.
+   * @param privilegedOption the socket option to try first, such as SO_RCVBUFFORCE. It needs
+   *     CAP_NET_ADMIN in the initial user namespace, so it fails in an unprivileged container.
+   * @param fallbackOption the fallback option, such as SO_RCVBUF. The kernel caps its value at
+   *     {@code net.core.rmem_max} or {@code wmem_max}.
    */
-  private void setBufferSize(int forcing, int plain, int bytes) throws IOException {
+  private void setBufferSize(int privilegedOption, int fallbackOption, int bytes)
+      throws IOException {
     ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);
-    int result = LIBC.setsockopt(fd, SOL_SOCKET, forcing, value, Integer.BYTES);
+    int result = LIBC.setsockopt(fd, SOL_SOCKET, privilegedOption, value, Integer.BYTES);
     if (result < 0 && lastErrno() == Errno.EPERM.intValue()) {
-      setOption(SOL_SOCKET, plain, bytes);
+      setOption(SOL_SOCKET, fallbackOption, bytes);
     } else {
       requireSuccess("setsockopt", result);
     }

@@ -111,8 +111,8 @@ final class NftDeclarationParser {
         NftElementLimits.findLimit(statementWords.toList()));
   }
 
-  private String propertyValueOrEmpty(String first) {
-    return properties.getOrDefault(first, "");
+  private String propertyValueOrEmpty(String propertyName) {
+    return properties.getOrDefault(propertyName, "");
   }
 
   /**

@@ -172,8 +172,8 @@ final class NftElementCache {
     return slot + 1 == slots.length ? 0 : slot + 1;
   }
 
-  private void insertIntoSlot(int index, int home) {
-    int slot = home;
+  private void insertIntoSlot(int index, int preferredSlot) {
+    int slot = preferredSlot;
     while (slots[slot] != 0) {
       slot = nextSlot(slot);
     }

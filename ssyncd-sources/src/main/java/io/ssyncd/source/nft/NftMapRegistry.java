@@ -167,7 +167,7 @@ final class NftMapRegistry {
   }
 
   /** Returns whether a map with replicated elements was re-created since the last call. */
-  boolean getAndClearRecreated() {
+  boolean wasAnyMapRecreatedSinceLastCall() {
     boolean was = mapRecreated;
     mapRecreated = false;
     return was;

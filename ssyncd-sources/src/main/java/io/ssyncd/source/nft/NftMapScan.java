@@ -41,11 +41,11 @@ final class NftMapScan {
    * @return false if the map was removed or re-created, in which case missing elements are not
    *     deletions
    */
-  boolean scanAll(NftMaps from) throws IOException {
+  boolean scanAll(NftMaps kernelMaps) throws IOException {
     MapShape shape = map.shape();
     map.beginScan();
-    from.list(shape, this::onElement);
-    boolean same = lookUpElementsNotSeenInThisScan(from, Long.MAX_VALUE);
+    kernelMaps.list(shape, this::onElement);
+    boolean same = lookUpElementsNotSeenInThisScan(kernelMaps, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -58,23 +58,25 @@ final class NftMapScan {
    *
    * @return false if the map was removed or re-created
    */
-  boolean lookUpExpiringElements(NftMaps from) throws IOException {
+  boolean lookUpExpiringElements(NftMaps kernelMaps) throws IOException {
     map.beginExpiryCheck();
     return lookUpElementsNotSeenInThisScan(
-        from, map.nowIgnoringBackwardClockStepsMs() + map.lifetimeMs() * 3 / 4);
+        kernelMaps,
+        map.nowIgnoringBackwardClockStepsMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
-  private boolean lookUpElementsNotSeenInThisScan(NftMaps from, long untilMs) throws IOException {
+  private boolean lookUpElementsNotSeenInThisScan(NftMaps kernelMaps, long expiringByMs)
+      throws IOException {
     MapShape shape = map.shape();
-    List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, untilMs);
+    List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);
     while (!missing.isEmpty()) {
-      from.get(shape, missing).forEach(this::onElement);
-      Optional<MapShape> now = from.find(shape.name());
+      kernelMaps.get(shape, missing).forEach(this::onElement);
+      Optional<MapShape> now = kernelMaps.find(shape.name());
       if (now.isEmpty() || !now.get().identity().equals(shape.identity())) {
         return false;
       }
       changed |= map.removeElementsNotSeenInThisScan(missing);
-      missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, untilMs);
+      missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);
     }
     return true;
   }

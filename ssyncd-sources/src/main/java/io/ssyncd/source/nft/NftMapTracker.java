@@ -192,11 +192,11 @@ final class NftMapTracker {
     }
     boolean shouldReport;
     if (isNew && staleCheckScansLeft > 0 && wasStaleAtFirstScan(element, endMs)) {
-      shouldReport = markElementOlderThanCluster(index);
+      shouldReport = markElementAsOutdated(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
-      shouldReport = isNew || hasChangeToReport(index, element, endMs);
+      shouldReport = isNew || updateCacheAndCheckIfChanged(index, element, endMs);
     }
     known.setFlag(index, SEEN);
     if (shouldReport) {
@@ -213,25 +213,25 @@ final class NftMapTracker {
    * Updates the cached element, and returns whether its data or expiry changed enough to be
    * replicated.
    */
-  private boolean hasChangeToReport(int index, Element element, long endMs) {
+  private boolean updateCacheAndCheckIfChanged(int index, Element element, long expiryMs) {
     if (!known.hasData(index, element.data())) {
       known.setData(index, element.data());
-      known.setExpiryMs(index, endMs);
+      known.setExpiryMs(index, expiryMs);
       return true;
     }
-    long later = endMs - known.expiryMs(index);
+    long later = expiryMs - known.expiryMs(index);
     boolean earlier = later < -EXPIRY_TOLERANCE_MS;
     boolean moved = later > KERNEL_ROUNDING_MS || earlier && known.hasFlag(index, EXPIRY_DECREASED);
     known.setFlag(index, EXPIRY_DECREASED, earlier && !moved);
     if (moved || later > 0) {
-      known.setExpiryMs(index, endMs);
+      known.setExpiryMs(index, expiryMs);
     }
     if (known.hasFlag(index, OUTDATED)) {
-      return toEntry(element, endMs).usedMs() > known.reportedExpiryMs(index);
+      return toEntry(element, expiryMs).usedMs() > known.reportedExpiryMs(index);
     }
     long unreportedMs = Math.abs(known.expiryMs(index) - known.reportedExpiryMs(index));
     return unreportedMs > EXPIRY_TOLERANCE_MS
-        && (!moved && !earlier || unreportedMs > refreshThresholdMs(toEntry(element, endMs)));
+        && (!moved && !earlier || unreportedMs > refreshThresholdMs(toEntry(element, expiryMs)));
   }
 
   /**
@@ -239,22 +239,22 @@ final class NftMapTracker {
    * the map, the element replaces the record only if the element is not older. In later scans, the
    * local element takes precedence regardless of its age.
    */
-  private boolean shouldReplaceReplicatedRecord(int index, Element element, long endMs) {
+  private boolean shouldReplaceReplicatedRecord(int index, Element element, long expiryMs) {
     known.setData(index, element.data());
-    known.setExpiryMs(index, endMs);
+    known.setExpiryMs(index, expiryMs);
     known.clearFlag(index, EXPIRY_DECREASED);
-    NftEntry local = toEntry(element, endMs);
+    NftEntry local = toEntry(element, expiryMs);
     OpaqueRecord record = local.toRecord();
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
           || !(wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record))
-          || markElementOlderThanCluster(index);
+          || markElementAsOutdated(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
-    long later = endMs - replicatedEndMs;
+    long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return markElementOlderThanCluster(index);
+      return markElementAsOutdated(index);
     }
     known.setReportedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
@@ -271,8 +271,8 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean wasStaleAtFirstScan(Element element, long endMs) {
-    NftEntry local = toEntry(element, endMs);
+  private boolean wasStaleAtFirstScan(Element element, long expiryMs) {
+    NftEntry local = toEntry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
     }
@@ -287,7 +287,7 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
         ? wasLastUsedBeforeClusterDeletion(record) || wasLastUsedBeforeMapClearOrPurge(record)
-        : endMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
+        : expiryMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
   /**
@@ -300,7 +300,7 @@ final class NftMapTracker {
         .orElse(replicated.usedMs() + local.lifeMs());
   }
 
-  private boolean markElementOlderThanCluster(int index) {
+  private boolean markElementAsOutdated(int index) {
     known.setFlag(index, OUTDATED);
     known.setReportedExpiryMs(index, nowIgnoringBackwardClockStepsMs());
     return false;
@@ -331,14 +331,14 @@ final class NftMapTracker {
     return Math.max(EXPIRY_TOLERANCE_MS, local.lifeMs() * refreshPercent / 100);
   }
 
-  private NftEntry toEntry(Element element, long endMs) {
+  private NftEntry toEntry(Element element, long expiryMs) {
     return NftEntry.of(
         shape,
-        new Element(element.key(), element.data(), element.timeoutMs(), endMs),
+        new Element(element.key(), element.data(), element.timeoutMs(), expiryMs),
         nowIgnoringBackwardClockStepsMs());
   }
 
-  synchronized long lifetimeMs() {
+  synchronized long estimatedElementLifetimeMs() {
     return lifetimeMs;
   }
 
@@ -354,12 +354,12 @@ final class NftMapTracker {
    * Returns keys of cached elements that the kernel has not returned in the current scan or expiry
    * check.
    *
-   * @param untilMs only elements that are known to expire by this time are included
+   * @param expiringByMs only elements that are known to expire by this time are included
    */
-  synchronized List<Bytes> keysNotSeenInThisScan(int limit, long untilMs) {
+  synchronized List<Bytes> keysNotSeenInThisScan(int limit, long expiringByMs) {
     List<Bytes> keys = new ArrayList<>();
     for (int i = 0; i < known.size() && keys.size() < limit; i++) {
-      if (!known.hasFlag(i, SEEN) && known.expiryMs(i) <= untilMs) {
+      if (!known.hasFlag(i, SEEN) && known.expiryMs(i) <= expiringByMs) {
         keys.add(known.key(i));
       }
     }

@@ -112,7 +112,7 @@ final class NftPoller implements Runnable {
    * Returns the CPU cost and scan interval of the map that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace slowestScanTiming() {
+  PollSchedule.Pace scanTimingOfMostExpensiveMap() {
     return pace;
   }
 
@@ -228,7 +228,7 @@ final class NftPoller implements Runnable {
       expirySweep.sweepIfDue(System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= registry.getAndClearRecreated();
+    writeBackWanted |= registry.wasAnyMapRecreatedSinceLastCall();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();

@@ -71,12 +71,14 @@ final class NftProgramMaps implements NftMaps {
     return Optional.of(text.summarizeActiveRules());
   }
 
-  private List<MapShape> listMapDeclarations(String what, String name) throws IOException {
+  private List<MapShape> listMapDeclarations(String nftListArguments, String name)
+      throws IOException {
     NftDeclarationParser text = new NftDeclarationParser();
     throwOnError(
         name,
         nft.runQuery(
-            List.of("-a", "-t", NUMERIC_PROTOCOLS_OPTION, "list " + what), text::parseLine));
+            List.of("-a", "-t", NUMERIC_PROTOCOLS_OPTION, "list " + nftListArguments),
+            text::parseLine));
     return text.parsedMaps();
   }
 

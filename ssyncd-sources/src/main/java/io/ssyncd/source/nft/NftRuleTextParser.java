@@ -37,25 +37,26 @@ final class NftRuleTextParser {
     }
   }
 
-  private void parseStatement(String text, ChainGraph.Chain in) {
+  private void parseStatement(String text, ChainGraph.Chain targetChain) {
     Matcher hook = HOOK.matcher(text);
     if (hook.matches()) {
-      in.hooked = true;
-      in.natAtPrerouting = hook.group(1).equals("nat") && hook.group(2).equals("prerouting");
+      targetChain.hooked = true;
+      targetChain.natAtPrerouting =
+          hook.group(1).equals("nat") && hook.group(2).equals("prerouting");
       return;
     }
-    in.hasRules |= !text.isEmpty() && !text.equals("comment");
-    MAP.matcher(text).results().forEach(found -> in.maps.add(found.group(1)));
-    TARGET.matcher(text).results().forEach(found -> in.targets.add(found.group(1)));
+    targetChain.hasRules |= !text.isEmpty() && !text.equals("comment");
+    MAP.matcher(text).results().forEach(found -> targetChain.maps.add(found.group(1)));
+    TARGET.matcher(text).results().forEach(found -> targetChain.targets.add(found.group(1)));
     // The targets of a named verdict map are unknown, because {@code nft -t} omits its elements.
-    in.unknownTargets |= text.contains("vmap @");
-    in.snat |= SNAT.matcher(text).find();
+    targetChain.unknownTargets |= text.contains("vmap @");
+    targetChain.snat |= SNAT.matcher(text).find();
     Matcher dnat = DNAT.matcher(text);
     if (dnat.find()) {
       String of = dnat.group(1) == null ? family : dnat.group(1).strip();
-      in.unknownBackends = true;
-      in.dnat4 |= !of.equals("ip6");
-      in.dnat6 |= !of.equals("ip");
+      targetChain.unknownBackends = true;
+      targetChain.dnat4 |= !of.equals("ip6");
+      targetChain.dnat6 |= !of.equals("ip");
     }
   }
 

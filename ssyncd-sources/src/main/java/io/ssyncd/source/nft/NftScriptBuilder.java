@@ -30,13 +30,13 @@ final class NftScriptBuilder {
    * Appends an element to a command such as {@code delete element inet shop clients}, starting a
    * new command if necessary.
    */
-  void add(String to, Bytes key, String element) {
+  void add(String commandPrefix, Bytes key, String element) {
     if (elementsInCommand == 0
         || elementsInCommand == MAX_ELEMENTS_PER_COMMAND
-        || !to.equals(command)) {
+        || !commandPrefix.equals(command)) {
       endCommand();
-      command = to;
-      appendLine(null, to + " {");
+      command = commandPrefix;
+      appendLine(null, commandPrefix + " {");
     }
     elementsInCommand++;
     appendLine(key, element + ",");

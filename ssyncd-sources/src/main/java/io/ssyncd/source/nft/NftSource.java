@@ -138,11 +138,11 @@ public final class NftSource implements SessionSource {
     return standbyElements.reconcile(local, replicated);
   }
 
-  private void startPoller(NftPoller started, PollerMode mode) {
+  private void startPoller(NftPoller newPoller, PollerMode mode) {
     stop();
     standby = mode == PollerMode.STANDBY;
-    poller = started;
-    Threads.startDaemon("nft-source", started);
+    poller = newPoller;
+    Threads.startDaemon("nft-source", newPoller);
   }
 
   @Override
@@ -192,7 +192,8 @@ public final class NftSource implements SessionSource {
   /** Returns the current scan metrics. Never blocks. */
   public List<Figure> figures() {
     NftPoller current = poller;
-    PollSchedule.Pace pace = current == null ? PollSchedule.Pace.NONE : current.slowestScanTiming();
+    PollSchedule.Pace pace =
+        current == null ? PollSchedule.Pace.NONE : current.scanTimingOfMostExpensiveMap();
     return List.of(
         Figure.counter(
             "nft_new_flows", "Number of new flows that conntrack reported.", newFlows.get()),

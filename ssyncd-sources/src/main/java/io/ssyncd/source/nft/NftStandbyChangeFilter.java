@@ -27,7 +27,8 @@ final class NftStandbyChangeFilter {
   /** Returns whether a client packet created or refreshed the element. */
   boolean isFromClient(SessionRecord element, TableView table) {
     SessionRecord sent = written.apply(element.key());
-    if (isCopyOf(sent, element) || isCopyOf(table.get(element.key()), element)) {
+    if (isElementUnchangedCopyOfRecord(sent, element)
+        || isElementUnchangedCopyOfRecord(table.get(element.key()), element)) {
       return false;
     }
     if (sent == null) {
@@ -36,7 +37,8 @@ final class NftStandbyChangeFilter {
     return true;
   }
 
-  private static boolean isCopyOf(@Nullable SessionRecord record, SessionRecord element) {
+  private static boolean isElementUnchangedCopyOfRecord(
+      @Nullable SessionRecord record, SessionRecord element) {
     return record != null
         && record.sameTarget(element)
         && element.usedMs() <= record.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS;

@@ -26,7 +26,7 @@ final class ImportCounters {
         Long::sum);
   }
 
-  ImportReport.Counts toCounts(long held) {
+  ImportReport.Counts toCounts(long pendingDeletionCount) {
     return new ImportReport.Counts(
         frames,
         added,
@@ -36,7 +36,7 @@ final class ImportCounters {
         older,
         expired,
         removed,
-        held,
+        pendingDeletionCount,
         kept,
         new TreeMap<>(refused));
   }

@@ -193,7 +193,7 @@ public final class ImportRun {
 
   /** Waits until all imported records are committed. Pending deletions are discarded. */
   private void flushAndAwaitCommit() throws ImportOverException, InterruptedException {
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     importer.discardPendingDeletions();
     try {
       into.committed().get(COMMIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);

@@ -79,7 +79,7 @@ final class LegacyFrameImporter {
    */
   void onDisconnected() throws ImportOverException {
     discardPendingDeletions();
-    flushRecentEntries();
+    replicatePendingXtRecentEntries();
   }
 
   void discardPendingDeletions() {
@@ -92,15 +92,15 @@ final class LegacyFrameImporter {
   /**
    * Processes one frame.
    *
-   * @param live true for a live change, false for a frame of the initial dump
+   * @param isLiveUpdate true for a live change, false for a frame of the initial dump
    */
-  void onFrame(PairFrame frame, boolean live) throws ImportOverException {
+  void onFrame(PairFrame frame, boolean isLiveUpdate) throws ImportOverException {
     if (frame instanceof PairFrame.Session session) {
       sessions.counters.frames++;
-      importSession(session, live);
+      importSession(session, isLiveUpdate);
     } else if (frame instanceof PairFrame.Entry entry) {
       entries.counters.frames++;
-      importEntry(entry, live);
+      importRecentEntry(entry, isLiveUpdate);
     } else if (frame instanceof PairFrame.SessionGone gone) {
       sessions.counters.frames++;
       onDeletion(
@@ -122,10 +122,11 @@ final class LegacyFrameImporter {
     }
   }
 
-  private void importSession(PairFrame.Session frame, boolean live) throws ImportOverException {
+  private void importSession(PairFrame.Session frame, boolean isLiveUpdate)
+      throws ImportOverException {
     HttpKey key = frame.session().key();
     cancelDeletion(key);
-    HttpSession session = sessions.toSessionIfChanged(frame, live);
+    HttpSession session = sessions.toSessionIfChanged(frame, isLiveUpdate);
     if (session == null) {
       trackKeyOfSkippedFrame(key);
       return;
@@ -134,17 +135,18 @@ final class LegacyFrameImporter {
     countRecordAsAddedOrUpdated(key);
   }
 
-  private void importEntry(PairFrame.Entry frame, boolean live) throws ImportOverException {
+  private void importRecentEntry(PairFrame.Entry frame, boolean isLiveUpdate)
+      throws ImportOverException {
     cancelDeletion(frame.key());
     String rejection = entries.rejectionReason(frame);
     if (rejection != null) {
       entries.counters.countRefusal(rejection);
       return;
     }
-    if (!live && entries.storeForLaterTimestampConversion(frame)) {
+    if (!isLiveUpdate && entries.storeForLaterTimestampConversion(frame)) {
       return;
     }
-    replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, live));
+    replicateIfChanged(frame.key(), entries.toEntryIfChanged(frame, isLiveUpdate));
   }
 
   private void replicateIfChanged(RecentKey key, @Nullable RecentEntry entry)
@@ -206,7 +208,7 @@ final class LegacyFrameImporter {
             : entries.masterLastSeenMs((RecentKey) key);
     SessionRecord replicated = keyMapper.findReplicated(key);
     return masterTime.orElseGet(
-        () -> replicated == null ? clock.millis() : lastUsedMsWithTolerance(replicated));
+        () -> replicated == null ? clock.millis() : earliestPossibleLastUseMs(replicated));
   }
 
   /**
@@ -216,10 +218,10 @@ final class LegacyFrameImporter {
   private boolean hasClusterSeenLaterUseThanMaster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicated(key);
     return replicated != null
-        && lastUsedMsWithTolerance(replicated) > pendingDeletions.masterLastUsedMs(key);
+        && earliestPossibleLastUseMs(replicated) > pendingDeletions.masterLastUsedMs(key);
   }
 
-  private static long lastUsedMsWithTolerance(SessionRecord record) {
+  private static long earliestPossibleLastUseMs(SessionRecord record) {
     // Imported xt_recent times are accurate only to a second, so subtract that tolerance.
     return record instanceof HttpSession session
         ? session.lastAccessMs()
@@ -261,18 +263,18 @@ final class LegacyFrameImporter {
 
   void onDumpComplete() throws ImportOverException {
     entries.onDumpComplete();
-    flushRecentEntries();
+    replicatePendingXtRecentEntries();
   }
 
   /**
    * Replicates the xt_recent entries that were awaiting timestamp conversion, and the entries whose
    * estimated times have been corrected.
    */
-  void flushRecentEntries() throws ImportOverException {
+  void replicatePendingXtRecentEntries() throws ImportOverException {
     for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
       replicateIfChanged(key, entries.toEntryIfChanged(key));
     }
-    for (RecentEntry entry : entries.correctedEntries()) {
+    for (RecentEntry entry : entries.collectEntriesWithCorrectedTimestamps()) {
       submitMutationBlocking(new Mutation.Put(entry));
     }
   }

@@ -76,8 +76,8 @@ final class LegacyJiffiesConverter {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
 
-    void addSample(long zero, long jiffies) {
-      zeroMs = Math.min(zeroMs, zero);
+    void addSample(long estimatedZeroTimeMs, long jiffies) {
+      zeroMs = Math.min(zeroMs, estimatedZeroTimeMs);
       newest = Math.max(newest, jiffies);
     }
   }
@@ -103,16 +103,16 @@ final class LegacyJiffiesConverter {
    * larger result is used, because one clock may have been paused or set.
    *
    * @param nowMs the current wall-clock time
-   * @param steadyMs the current monotonic time
+   * @param monotonicMs the current monotonic time
    */
-  @Nullable String rejectionReason(long jiffies, long nowMs, long steadyMs) {
+  @Nullable String rejectionReason(long jiffies, long nowMs, long monotonicMs) {
     if (jiffies > INITIAL_JIFFIES + LONGEST_UPTIME_S * rate) {
       return "stamp-beyond-uptime";
     }
     if (!liveUpdateOnConnection) {
       return null;
     }
-    long passedMs = Math.max(0, Math.max(nowMs - lastLiveMs, steadyMs - lastLiveSteadyMs));
+    long passedMs = Math.max(0, Math.max(nowMs - lastLiveMs, monotonicMs - lastLiveSteadyMs));
     long maxAdvance = (passedMs + SLACK_MS) * Math.max(rate, MAX_HZ) / 1000;
     return jiffies - lastLive > maxAdvance ? "stamp-ahead" : null;
   }
@@ -123,17 +123,17 @@ final class LegacyJiffiesConverter {
    *
    * @param isLiveUpdate true for a live update, false for an entry of a dump
    */
-  void addSample(long jiffies, long nowMs, long steadyMs, boolean isLiveUpdate) {
+  void addSample(long jiffies, long nowMs, long monotonicMs, boolean isLiveUpdate) {
     long zero = nowMs - jiffiesToMillis(jiffies);
     overallEstimate.addSample(zero, jiffies);
     connectionEstimate.addSample(zero, jiffies);
     if (isLiveUpdate) {
-      recordLiveUpdate(jiffies, nowMs, steadyMs);
+      recordLiveUpdate(jiffies, nowMs, monotonicMs);
       liveEstimate.addSample(zero, jiffies);
     }
   }
 
-  private void recordLiveUpdate(long jiffies, long nowMs, long steadyMs) {
+  private void recordLiveUpdate(long jiffies, long nowMs, long monotonicMs) {
     liveUpdateOnConnection = true;
     if (firstLiveMs < 0) {
       firstLiveMs = nowMs;
@@ -141,7 +141,7 @@ final class LegacyJiffiesConverter {
     }
     if (jiffies > lastLive) {
       lastLiveMs = nowMs;
-      lastLiveSteadyMs = steadyMs;
+      lastLiveSteadyMs = monotonicMs;
       lastLive = jiffies;
     }
   }

@@ -68,8 +68,8 @@ public final class PairDecoder {
     }
   }
 
-  private void bufferUpTo(ByteBuffer in, int until) {
-    int part = Math.min(in.remaining(), until - bufferedBytes);
+  private void bufferUpTo(ByteBuffer in, int targetLength) {
+    int part = Math.min(in.remaining(), targetLength - bufferedBytes);
     in.get(frame, bufferedBytes, part);
     bufferedBytes += part;
   }
@@ -109,10 +109,10 @@ public final class PairDecoder {
     }
   }
 
-  private void emitFrame(PairFrame made, Consumer<PairFrame> out) {
+  private void emitFrame(PairFrame decodedFrame, Consumer<PairFrame> out) {
     offset += length;
     bufferedBytes = 0;
-    out.accept(made);
+    out.accept(decodedFrame);
   }
 
   private MalformedFrameException createAndRememberFramingError(String what) {

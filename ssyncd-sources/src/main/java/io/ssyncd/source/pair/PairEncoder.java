@@ -162,9 +162,9 @@ public final class PairEncoder {
     return from;
   }
 
-  private static void writeLength(int from, ByteBuffer to) {
-    int length = to.position() - from;
-    to.put(from + 3, (byte) length).put(from + 4, (byte) (length >> 8));
+  private static void writeLength(int frameStart, ByteBuffer to) {
+    int length = to.position() - frameStart;
+    to.put(frameStart + 3, (byte) length).put(frameStart + 4, (byte) (length >> 8));
   }
 
   private static void writeU32(long value, ByteBuffer to) {

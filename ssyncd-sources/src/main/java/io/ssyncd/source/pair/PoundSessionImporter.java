@@ -36,10 +36,10 @@ final class PoundSessionImporter {
    * Returns the session to replicate, or null if the frame is skipped. This method counts skipped
    * frames, and the caller counts added and updated sessions.
    */
-  @Nullable HttpSession toSessionIfChanged(PairFrame.Session frame, boolean live) {
+  @Nullable HttpSession toSessionIfChanged(PairFrame.Session frame, boolean isLiveUpdate) {
     HttpSession session = frame.session();
     long now = clock.millis();
-    if (live) {
+    if (isLiveUpdate) {
       lagMs = Math.min(lagMs, now - session.lastAccessMs());
     }
     FarmConfig config = farmConfig(session.key().farm());

@@ -63,10 +63,10 @@ final class RecentEntryImporter {
   /**
    * Records a new connection to the legacy master.
    *
-   * @param number the connection's sequence number
+   * @param connectionNumber the connection's sequence number
    */
-  void onConnected(int number) {
-    connection = number;
+  void onConnected(int connectionNumber) {
+    connection = connectionNumber;
     jiffies.onConnected();
   }
 
@@ -115,8 +115,8 @@ final class RecentEntryImporter {
    * Returns the entry to replicate, or null if the frame is unchanged or outdated. Skipped frames
    * are counted.
    */
-  @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean live) {
-    EntryWithJiffiesTimestamps row = storeRawEntry(frame, live);
+  @Nullable RecentEntry toEntryIfChanged(PairFrame.Entry frame, boolean isLiveUpdate) {
+    EntryWithJiffiesTimestamps row = storeRawEntry(frame, isLiveUpdate);
     if (row == null) {
       row =
           new EntryWithJiffiesTimestamps(
@@ -151,7 +151,7 @@ final class RecentEntryImporter {
    * Returns the entries to replicate again, because a better estimate of the master's jiffies
    * counter has changed their times.
    */
-  List<RecentEntry> correctedEntries() {
+  List<RecentEntry> collectEntriesWithCorrectedTimestamps() {
     long now = clock.millis();
     List<RecentEntry> again = new ArrayList<>();
     rawEntries.forEach(
@@ -172,12 +172,14 @@ final class RecentEntryImporter {
 
   /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
   private @Nullable EntryWithJiffiesTimestamps storeDumpEntry(PairFrame.Entry frame) {
-    return storeRawEntry(frame, /* live= */ false);
+    return storeRawEntry(frame, /* isLiveUpdate= */ false);
   }
 
-  private @Nullable EntryWithJiffiesTimestamps storeRawEntry(PairFrame.Entry frame, boolean live) {
+  private @Nullable EntryWithJiffiesTimestamps storeRawEntry(
+      PairFrame.Entry frame, boolean isLiveUpdate) {
     long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
-    jiffies.addSample(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis(), live);
+    jiffies.addSample(
+        stamps[stamps.length - 1], clock.millis(), clock.steadyMillis(), isLiveUpdate);
     EntryWithJiffiesTimestamps row = rawEntries.get(frame.key());
     if (row == null && rawEntries.size() < MAX_RAW_ENTRIES) {
       row = new EntryWithJiffiesTimestamps(frame.ttl(), stamps);

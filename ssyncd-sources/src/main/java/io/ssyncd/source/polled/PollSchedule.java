@@ -103,13 +103,14 @@ public final class PollSchedule {
     long idle = maxNanos;
     for (String name : names) {
       TableScanState timing = tables.get(name);
-      long slack = timing == null || timing.hinted ? SHORTEST_NANOS : batchingSlackNanos(timing);
+      long slack =
+          timing == null || timing.hinted ? SHORTEST_NANOS : maxDelayForBatchingScansNanos(timing);
       idle = Math.min(idle, Math.max(slack, due(name, now) - now));
     }
     return idle;
   }
 
-  private long batchingSlackNanos(TableScanState timing) {
+  private long maxDelayForBatchingScansNanos(TableScanState timing) {
     long eighth = (long) intervalIgnoringOtherTablesNanos(timing) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }

@@ -132,14 +132,14 @@ final class DumpEndDetector {
   /**
    * Advances the detection after the frames of a read have been processed, or after a poll timeout.
    *
-   * @param bytes the number of bytes read, or 0
+   * @param bytesRead the number of bytes read, or 0
    * @return the dump if it is now complete, otherwise null
    */
-  @Nullable Dump advanceAndReturnCompletedDump(int bytes, long nowNanos, DumpSocket socket)
+  @Nullable Dump advanceAndReturnCompletedDump(int bytesRead, long nowNanos, DumpSocket socket)
       throws IOException {
-    if (bytes > 0) {
+    if (bytesRead > 0) {
       lastBytesNanos = nowNanos;
-      remaining -= bytes;
+      remaining -= bytesRead;
     }
     switch (step) {
       case REQUESTED -> sendMarkerIfReady(nowNanos, socket);

@@ -53,9 +53,9 @@ final class FarmConfigCache {
   }
 
   /** Saves the configuration of the given Pound process, replacing any earlier copy. */
-  void save(PeerProcess monitor, PoundFarm read) {
+  void save(PeerProcess monitor, PoundFarm loadedConfig) {
     try {
-      String text = processHeader(monitor) + "\n" + read.configLinesAffectingSessions();
+      String text = processHeader(monitor) + "\n" + loadedConfig.configLinesAffectingSessions();
       writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       log.warn(

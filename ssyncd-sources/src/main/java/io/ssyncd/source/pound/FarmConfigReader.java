@@ -50,7 +50,7 @@ final class FarmConfigReader {
 
   /** A parsed Service block, with the strings that identify the service and its backends. */
   private record ParsedService(
-      Service service, boolean disabled, String requests, List<String> backends) {}
+      Service service, boolean disabled, String requestMatchingRules, List<String> backends) {}
 
   /** The settings of a Session block in pound.cfg. */
   private record SessionSettings(SessionType type, int ttlSeconds, String id) {
@@ -74,7 +74,7 @@ final class FarmConfigReader {
         case "listenhttp", "listenhttps" -> listeners.add(parseListener(line, listeners.size()));
         case "service" -> {
           Service global = parseService(line).service();
-          digest.addPendingServiceAsGlobal();
+          digest.markLastAddedServiceAsGlobal();
           if (global.keepsSessions()) {
             globalSessions = true;
             globalBackends.addAll(global.backends());
@@ -128,14 +128,21 @@ final class FarmConfigReader {
     }
     requireDirective(!address.isEmpty(), block, "Address");
     requireDirective(port != 0, block, "Port");
-    digest.addListenerWithPendingServices(port);
+    digest.addListenerForPrecedingServices(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
       ParsedService each = services.get(s);
       String name = each.service().name();
       names.add(
           new PoundServiceIdentity(
-              position, port, address, s, name, each.disabled(), each.requests(), each.backends()));
+              position,
+              port,
+              address,
+              s,
+              name,
+              each.disabled(),
+              each.requestMatchingRules(),
+              each.backends()));
     }
     return new Listener(host + ":" + port, services.stream().map(ParsedService::service).toList());
   }

@@ -97,14 +97,14 @@ public final class FarmFile {
     }
   }
 
-  private ConfigFileReadResult readConfigFile(@Nullable PoundFarm last) {
+  private ConfigFileReadResult readConfigFile(@Nullable PoundFarm lastValidConfig) {
     if (path.isEmpty()) {
       return new ConfigFileReadResult(null, null);
     }
     Path file = path.get();
     if (!Files.exists(file)) {
       return new ConfigFileReadResult(
-          last,
+          lastValidConfig,
           WarningCatalogue.NO_CONFIGURATION.createWarning(
               "the Pound configuration file " + file + " does not exist"));
     }
@@ -112,7 +112,8 @@ public final class FarmFile {
       return new ConfigFileReadResult(PoundFarm.read(file, farm), null);
     } catch (FarmConfigException e) {
       return new ConfigFileReadResult(
-          last, WarningCatalogue.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
+          lastValidConfig,
+          WarningCatalogue.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
     }
   }
 

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * string.
  */
 final class FarmLabels {
-  private final Map<ServiceKey, LabelledService> byPosition = new HashMap<>();
-  private final Map<ServiceKey, LabelledService> byLabel = new HashMap<>();
+  private final Map<ServiceKey, ServiceWithStableIds> byPosition = new HashMap<>();
+  private final Map<ServiceKey, ServiceWithStableIds> byLabel = new HashMap<>();
   private final Set<ServiceKey> ambiguous = new HashSet<>();
   private final Map<Long, Set<Long>> backendsByPort = new HashMap<>();
 
@@ -49,13 +49,13 @@ final class FarmLabels {
    * @param lowPriority if true, this service is considered only if no service matches with normal
    *     priority
    */
-  private record ServiceMatchingLabel(LabelledService service, boolean lowPriority) {}
+  private record CandidateServiceForStableId(ServiceWithStableIds service, boolean lowPriority) {}
 
   /**
    * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
    * backends.
    */
-  static final class LabelledService {
+  static final class ServiceWithStableIds {
     final int listener;
     final int service;
     final long port;
@@ -69,11 +69,12 @@ final class FarmLabels {
 
     long label;
 
-    LabelledService(PoundServiceIdentity names, FarmConfig.Service config) {
+    ServiceWithStableIds(PoundServiceIdentity names, FarmConfig.Service config) {
       this.listener = names.listener();
       this.service = names.service();
       this.port = HttpKey.FIRST_LABEL + names.port();
-      this.backendLabels = names.backends().stream().mapToLong(FarmLabels::hashToLabel).toArray();
+      this.backendLabels =
+          names.backends().stream().mapToLong(FarmLabels::hashToStableId).toArray();
       for (int b = 0; b < backendLabels.length; b++) {
         Integer before = backendPositions.putIfAbsent(backendLabels[b], b);
         List<FarmConfig.Backend> all = config.backends();
@@ -84,13 +85,13 @@ final class FarmLabels {
     }
 
     /** Converts a session key of this service from pound.cfg positions to labels (stable IDs). */
-    HttpKey toLabelledKey(HttpKey positions) {
+    HttpKey toKeyWithStableIds(HttpKey positions) {
       return new HttpKey(positions.farm(), port, label, positions.key());
     }
 
     /** Converts a session key of this service from labels (stable IDs) to pound.cfg positions. */
-    HttpKey toPositionalKey(HttpKey labelled) {
-      return new HttpKey(labelled.farm(), listener, service, labelled.key());
+    HttpKey toPositionalKey(HttpKey keyWithStableIds) {
+      return new HttpKey(keyWithStableIds.farm(), listener, service, keyWithStableIds.key());
     }
   }
 
@@ -108,36 +109,36 @@ final class FarmLabels {
   /** Computes labels (stable IDs) for the given services of a farm. */
   FarmLabels(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
-    Map<LabelledService, List<ServiceKey>> texts = new LinkedHashMap<>();
-    Map<ServiceKey, List<ServiceMatchingLabel>> owners = new HashMap<>();
+    Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
+    Map<ServiceKey, List<CandidateServiceForStableId>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
-      LabelledService service = new LabelledService(names, serviceConfig(config, names));
+      ServiceWithStableIds service = new ServiceWithStableIds(names, serviceConfig(config, names));
       int number = equal.merge(names.port() + " " + names.combinedIdentity(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());
       List<ServiceKey> own = texts.computeIfAbsent(service, s -> new ArrayList<>());
-      for (PoundServiceIdentity.LabelCandidate text : names.labelCandidates(number)) {
-        ServiceKey label = new ServiceKey(service.port, hashToLabel(text.text()));
+      for (PoundServiceIdentity.StableIdCandidate text : names.stableIdCandidates(number)) {
+        ServiceKey label = new ServiceKey(service.port, hashToStableId(text.text()));
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new ServiceMatchingLabel(service, text.yieldsToUnnamedService()));
+            .add(new CandidateServiceForStableId(service, text.yieldsToUnnamedService()));
       }
     }
-    owners.forEach(this::assignLabelToServiceOrMarkAmbiguous);
-    texts.forEach(this::assignFirstUnambiguousLabel);
+    owners.forEach(this::assignStableIdOrMarkAmbiguous);
+    texts.forEach(this::assignFirstUnambiguousStableId);
   }
 
   /**
    * Assigns a label (stable ID) to the only service that it matches, or marks the label as
    * ambiguous if it matches several services.
    */
-  private void assignLabelToServiceOrMarkAmbiguous(
-      ServiceKey label, List<ServiceMatchingLabel> owners) {
-    List<ServiceMatchingLabel> first =
-        owners.stream().filter(owner -> !owner.lowPriority()).toList();
-    List<ServiceMatchingLabel> count = first.isEmpty() ? owners : first;
+  private void assignStableIdOrMarkAmbiguous(
+      ServiceKey label, List<CandidateServiceForStableId> matchingServices) {
+    List<CandidateServiceForStableId> first =
+        matchingServices.stream().filter(owner -> !owner.lowPriority()).toList();
+    List<CandidateServiceForStableId> count = first.isEmpty() ? matchingServices : first;
     if (count.size() == 1) {
       byLabel.put(label, count.get(0).service());
     } else {
@@ -145,8 +146,9 @@ final class FarmLabels {
     }
   }
 
-  private void assignFirstUnambiguousLabel(LabelledService service, List<ServiceKey> texts) {
-    for (ServiceKey text : texts) {
+  private void assignFirstUnambiguousStableId(
+      ServiceWithStableIds service, List<ServiceKey> candidateIds) {
+    for (ServiceKey text : candidateIds) {
       if (byLabel.get(text) == service) {
         service.label = text.service();
         byPosition.put(new ServiceKey(service.listener, service.service), service);
@@ -156,7 +158,7 @@ final class FarmLabels {
   }
 
   /** Returns the service at the given pound.cfg positions, or null if there is none. */
-  @Nullable LabelledService findByPosition(long listener, long service) {
+  @Nullable ServiceWithStableIds findServiceByPosition(long listener, long service) {
     return byPosition.get(new ServiceKey(listener, service));
   }
 
@@ -164,13 +166,13 @@ final class FarmLabels {
    * Returns the service that the key's labels (stable IDs) identify, or null if they match no
    * service or several.
    */
-  @Nullable LabelledService findByLabel(HttpKey labels) {
+  @Nullable ServiceWithStableIds findServiceByStableId(HttpKey labels) {
     return byLabel.get(ServiceKey.of(labels));
   }
 
   /** Returns whether the key's labels (stable IDs) match more than one service. */
-  boolean isAmbiguous(HttpKey labels) {
-    return ambiguous.contains(ServiceKey.of(labels));
+  boolean matchesSeveralServices(HttpKey keyWithStableIds) {
+    return ambiguous.contains(ServiceKey.of(keyWithStableIds));
   }
 
   /**
@@ -181,7 +183,7 @@ final class FarmLabels {
     return backendsByPort.getOrDefault(port, Set.of()).contains(backend);
   }
 
-  private static long hashToLabel(String text) {
+  private static long hashToStableId(String text) {
     try {
       byte[] digest =
           MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));

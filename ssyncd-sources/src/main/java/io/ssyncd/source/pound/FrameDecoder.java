@@ -197,26 +197,26 @@ public final class FrameDecoder {
    * Parses the address and last access time that follow the key, and sets {@link #frame}. Returns
    * the frame's end offset, or {@link #INCOMPLETE}.
    */
-  private int parseAddressAndLastAccess(ByteBuffer in, int ids, int at, int action)
+  private int parseAddressAndLastAccess(ByteBuffer in, int idsOffset, int addressOffset, int action)
       throws MalformedFrameException {
     int end = in.limit();
-    if (at + 1 > end) {
+    if (addressOffset + 1 > end) {
       return INCOMPLETE;
     }
-    int length = in.get(at) & 0xff;
+    int length = in.get(addressOffset) & 0xff;
     if (length == 0) {
       throw new MalformedFrameException(offset, "has an empty backend address");
     }
-    int timeAt = at + 1 + length;
+    int timeAt = addressOffset + 1 + length;
     if (timeAt + Long.BYTES > end) {
       return INCOMPLETE;
     }
-    HttpKey key = readKey(in, ids, action);
+    HttpKey key = readKey(in, idsOffset, action);
     HttpSession session =
         new HttpSession(
             key,
-            in.getInt(ids + 8) & HttpKey.MAX_ID,
-            interner.address(readCString(in, at, action, "address")),
+            in.getInt(idsOffset + 8) & HttpKey.MAX_ID,
+            interner.address(readCString(in, addressOffset, action, "address")),
             validateSeconds(in.getLong(timeAt)) * 1000);
     frame =
         switch (action) {
@@ -261,13 +261,16 @@ public final class FrameDecoder {
     return seconds;
   }
 
-  private HttpKey readKey(ByteBuffer in, int ids, int action) throws MalformedFrameException {
-    Bytes key = readCString(in, ids + IDS_BYTES, action, "key");
+  private HttpKey readKey(ByteBuffer in, int idsOffset, int action) throws MalformedFrameException {
+    Bytes key = readCString(in, idsOffset + IDS_BYTES, action, "key");
     if (key.length() == 0) {
       throw new MalformedFrameException(offset, "has a key that begins with a NUL byte");
     }
     return new HttpKey(
-        farm, in.getInt(ids) & HttpKey.MAX_ID, in.getInt(ids + 4) & HttpKey.MAX_ID, key);
+        farm,
+        in.getInt(idsOffset) & HttpKey.MAX_ID,
+        in.getInt(idsOffset + 4) & HttpKey.MAX_ID,
+        key);
   }
 
   /** Reads the string whose length byte is at offset {@code at}. */

@@ -137,10 +137,10 @@ public final class FrameEncoder {
    * Fills in the frame's length field and returns the length. Pound relies on this field in the
    * frames it receives.
    */
-  private static int writeLength(int from, ByteBuffer to) {
-    int length = to.position() - from;
-    to.put(from + PoundFrameFormat.LENGTH_OFFSET, (byte) length);
-    to.put(from + PoundFrameFormat.LENGTH_OFFSET + 1, (byte) (length >> 8));
+  private static int writeLength(int frameStart, ByteBuffer to) {
+    int length = to.position() - frameStart;
+    to.put(frameStart + PoundFrameFormat.LENGTH_OFFSET, (byte) length);
+    to.put(frameStart + PoundFrameFormat.LENGTH_OFFSET + 1, (byte) (length >> 8));
     return length;
   }
 

@@ -49,10 +49,10 @@ final class LoadedPoundConfigTracker {
   /**
    * One version of pound.cfg, with the time it took effect and the time it was last seen on disk.
    */
-  private record ConfigVersion(PoundFarm farm, Instant from, Instant lastSeen) {
-    boolean wasOnDiskAt(long ms, long slackMs, boolean stillCurrent) {
-      return from.toEpochMilli() <= ms + slackMs
-          && (stillCurrent || ms + START_SLACK_MS <= lastSeen.toEpochMilli());
+  private record ConfigVersion(PoundFarm farm, Instant effectiveSince, Instant lastSeen) {
+    boolean wasOnDiskAt(long timeMs, long toleranceMs, boolean stillCurrent) {
+      return effectiveSince.toEpochMilli() <= timeMs + toleranceMs
+          && (stillCurrent || timeMs + START_SLACK_MS <= lastSeen.toEpochMilli());
     }
   }
 
@@ -63,17 +63,17 @@ final class LoadedPoundConfigTracker {
   }
 
   /** Records the current contents of pound.cfg. */
-  void onFileRead(PoundFarm now) {
+  void onFileRead(PoundFarm currentConfig) {
     ConfigVersion before = versions.peekFirst();
     Instant at = Instant.now();
     boolean untouched =
         before != null
             && newestIsCurrent
-            && !now.configChangeTime().isAfter(before.lastSeen())
-            && before.farm().isEquivalentTo(now);
+            && !currentConfig.configChangeTime().isAfter(before.lastSeen())
+            && before.farm().isEquivalentTo(currentConfig);
     if (untouched) {
       versions.removeFirst();
-      versions.addFirst(new ConfigVersion(now, before.from(), at));
+      versions.addFirst(new ConfigVersion(currentConfig, before.effectiveSince(), at));
       return;
     }
     if (versions.size() == MAX_VERSIONS) {
@@ -82,9 +82,10 @@ final class LoadedPoundConfigTracker {
     // The file's change time normally tells when this version of pound.cfg took effect. That time
     // is too early if a symlink was switched to an older file. In that case, use the time at which
     // the previous version was last seen on disk.
-    boolean older = before != null && now.configChangeTime().isBefore(before.lastSeen());
+    boolean older = before != null && currentConfig.configChangeTime().isBefore(before.lastSeen());
     versions.addFirst(
-        new ConfigVersion(now, older ? before.lastSeen() : now.configChangeTime(), at));
+        new ConfigVersion(
+            currentConfig, older ? before.lastSeen() : currentConfig.configChangeTime(), at));
     newestIsCurrent = true;
   }
 
@@ -99,7 +100,7 @@ final class LoadedPoundConfigTracker {
   /** Returns the configuration that the given Pound process loaded, or null if it is unknown. */
   @Nullable PoundFarm configLoadedBy(Peer peer) {
     if (peer.process().pid() == ProcessHandle.current().pid()) {
-      return configOfInProcessPound(peer);
+      return configLoadedByPoundSimulator(peer);
     }
     PeerProcess monitor = peer.process().findMonitor().orElse(null);
     LoadedConfig before = last;
@@ -133,10 +134,10 @@ final class LoadedPoundConfigTracker {
         .orElse(copy);
   }
 
-  private @Nullable PoundFarm findConfigOnDiskAt(long ms, long slackMs) {
+  private @Nullable PoundFarm findConfigOnDiskAt(long timeMs, long toleranceMs) {
     boolean stillCurrent = newestIsCurrent;
     for (ConfigVersion text : versions) {
-      if (text.wasOnDiskAt(ms, slackMs, stillCurrent)) {
+      if (text.wasOnDiskAt(timeMs, toleranceMs, stillCurrent)) {
         return text.farm();
       }
       stillCurrent = false;
@@ -149,7 +150,7 @@ final class LoadedPoundConfigTracker {
    * null if it is unknown. Only the file's modification time shows whether the simulator loaded the
    * current version.
    */
-  private @Nullable PoundFarm configOfInProcessPound(Peer peer) {
+  private @Nullable PoundFarm configLoadedByPoundSimulator(Peer peer) {
     ConfigVersion now = newestIsCurrent ? versions.peekFirst() : null;
     if (now == null) {
       return null;

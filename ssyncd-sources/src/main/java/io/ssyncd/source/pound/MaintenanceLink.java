@@ -131,7 +131,7 @@ public final class MaintenanceLink {
         learn(now.encode());
         applied = new AppliedOverrides(link.lastProcess(), now.encode());
       }
-      failure = now.isUntruncated() ? null : tooManyOverridesWarning();
+      failure = now.containsAllOverrides() ? null : tooManyOverridesWarning();
     } catch (IOException e) {
       recordFailure("cannot read which services and backends are disabled in Pound", e);
     }
@@ -189,7 +189,7 @@ public final class MaintenanceLink {
   private Map<ComponentPosition, Boolean> requiredChanges(PoundFarm farm, Bytes encodedOverrides)
       throws IOException, InterruptedException {
     return PoundOverrides.decode(encodedOverrides)
-        .requiredChanges(farm, poundctl.readDisabledState());
+        .computeEnableAndDisableChanges(farm, poundctl.readDisabledState());
   }
 
   /**

@@ -173,9 +173,9 @@ public final class Mirror {
    * Stores a session that Pound reported, and returns the stored entry. Returns null if the session
    * is new and the capacity is reached.
    *
-   * @param generation the sequence number of the most recently requested session dump
+   * @param dumpSequenceNumber the sequence number of the most recently requested session dump
    */
-  synchronized @Nullable Mirrored put(HttpSession session, long generation) {
+  synchronized @Nullable Mirrored put(HttpSession session, long dumpSequenceNumber) {
     HttpKey key = session.key();
     Mirrored known = find(key);
     if (known == null) {
@@ -185,7 +185,7 @@ public final class Mirror {
       }
       countByService.merge(ServiceId.of(key), 1, Integer::sum);
     }
-    Mirrored now = new Mirrored(this, session, generation, known);
+    Mirrored now = new Mirrored(this, session, dumpSequenceNumber, known);
     storeSession(now);
     return now;
   }
@@ -243,14 +243,15 @@ public final class Mirror {
    *
    * @return the removed sessions
    */
-  List<Mirrored> removeIfNotSeenSince(long generation, Predicate<HttpSession> test) {
+  List<Mirrored> removeIfNotReportedSinceDump(
+      long dumpSequenceNumber, Predicate<HttpSession> test) {
     List<Mirrored> absent = new ArrayList<>();
     PackedView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
-      if (readDumpSequenceNumber(each) < generation) {
+      if (readDumpSequenceNumber(each) < dumpSequenceNumber) {
         HttpSession candidate = decodeSession(each).session();
         if (test.test(candidate)) {
-          removeIfNotSeenSince(generation, candidate.key(), absent);
+          removeIfNotReportedSinceDump(dumpSequenceNumber, candidate.key(), absent);
         }
       }
     }
@@ -261,11 +262,11 @@ public final class Mirror {
    * Removes one session if Pound has not reported it since the given dump. The condition is checked
    * again under the lock, because the reader thread may have updated the session meanwhile.
    */
-  private synchronized void removeIfNotSeenSince(
-      long generation, HttpKey key, List<Mirrored> absent) {
+  private synchronized void removeIfNotReportedSinceDump(
+      long dumpSequenceNumber, HttpKey key, List<Mirrored> removedSessions) {
     Mirrored now = find(key);
-    if (now != null && now.dumpSequenceNumber() < generation) {
-      absent.add(now);
+    if (now != null && now.dumpSequenceNumber() < dumpSequenceNumber) {
+      removedSessions.add(now);
       Mirrored unused = remove(key);
     }
   }

@@ -88,11 +88,13 @@ public record PeerProcess(long pid, long startTicks) {
    * <p>If the worker was restarted, the result is the monitor's start time, because a restarted
    * worker does not read the file again.
    *
-   * @param monitor the monitor's start time
-   * @param worker the worker's start time
+   * @param monitorStartTicks the monitor's start time
+   * @param workerStartTicks the worker's start time
    */
-  static long estimateConfigReadTicks(long monitor, long worker) {
-    return worker - monitor <= FIRST_WORKER_TICKS ? worker : monitor;
+  static long estimateConfigReadTicks(long monitorStartTicks, long workerStartTicks) {
+    return workerStartTicks - monitorStartTicks <= FIRST_WORKER_TICKS
+        ? workerStartTicks
+        : monitorStartTicks;
   }
 
   /**

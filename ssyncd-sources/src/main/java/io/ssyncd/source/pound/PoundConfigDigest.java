@@ -23,7 +23,7 @@ final class PoundConfigDigest {
   private final List<String> pendingServices = new ArrayList<>();
 
   /** Adds a listener. Must be called after its services have been added. */
-  void addListenerWithPendingServices(int port) {
+  void addListenerForPrecedingServices(int port) {
     services.add("listener " + port);
     pendingServices.forEach(service -> services.add("port " + port + "\n" + service));
     pendingServices.clear();
@@ -55,7 +55,7 @@ final class PoundConfigDigest {
   }
 
   /** Records that the service that was just added belongs to no listener. */
-  void addPendingServiceAsGlobal() {
+  void markLastAddedServiceAsGlobal() {
     services.addAll(pendingServices);
     pendingServices.clear();
   }

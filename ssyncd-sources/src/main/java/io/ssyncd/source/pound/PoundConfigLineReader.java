@@ -150,14 +150,14 @@ final class PoundConfigLineReader {
     }
   }
 
-  private void open(Path file, String from) throws FarmConfigException {
+  private void open(Path file, String locationForErrors) throws FarmConfigException {
     if (opened == MAX_FILES || files.size() >= MAX_DEPTH) {
       throw new FarmConfigException(
-          from + ": too many files are included, or a file includes itself");
+          locationForErrors + ": too many files are included, or a file includes itself");
     }
     opened++;
     if (Files.exists(file) && !Files.isRegularFile(file)) {
-      throw new FarmConfigException(from + ": " + file + " is not a regular file");
+      throw new FarmConfigException(locationForErrors + ": " + file + " is not a regular file");
     }
     byte[] content;
     try (InputStream in = Files.newInputStream(file)) {
@@ -168,11 +168,11 @@ final class PoundConfigLineReader {
       recordFileTimes(file);
     } catch (IOException e) {
       throw new FarmConfigException(
-          from + ": " + file + " cannot be read: " + describeReadError(e));
+          locationForErrors + ": " + file + " cannot be read: " + describeReadError(e));
     }
     String problem = findEncodingProblem(content);
     if (problem != null) {
-      throw new FarmConfigException(from + ": " + file + " " + problem);
+      throw new FarmConfigException(locationForErrors + ": " + file + " " + problem);
     }
     bytes += content.length;
     if (content.length > MAX_FILE_BYTES || bytes > MAX_TOTAL_BYTES) {
@@ -180,7 +180,7 @@ final class PoundConfigLineReader {
       String what =
           content.length > MAX_FILE_BYTES ? "" : " together with the files read before it";
       throw new FarmConfigException(
-          from + ": " + file + " is larger than " + limit + " bytes" + what);
+          locationForErrors + ": " + file + " is larger than " + limit + " bytes" + what);
     }
     files.push(new OpenFile(file, content));
   }
@@ -208,10 +208,10 @@ final class PoundConfigLineReader {
         : null;
   }
 
-  private static boolean startsWith(byte[] content, int... with) {
-    boolean same = content.length >= with.length;
-    for (int i = 0; same && i < with.length; i++) {
-      same = (content[i] & 0xff) == with[i];
+  private static boolean startsWith(byte[] content, int... prefixBytes) {
+    boolean same = content.length >= prefixBytes.length;
+    for (int i = 0; same && i < prefixBytes.length; i++) {
+      same = (content[i] & 0xff) == prefixBytes[i];
     }
     return same;
   }
@@ -278,11 +278,11 @@ final class PoundConfigLineReader {
    * Includes the ctime of every symbolic link in the path, because changing a link can replace the
    * configuration.
    */
-  private void recordSymlinkTimes(Path path, int followed) throws IOException {
+  private void recordSymlinkTimes(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
-      if (Files.isSymbolicLink(part) && followed < MAX_LINKS) {
+      if (Files.isSymbolicLink(part) && linksFollowed < MAX_LINKS) {
         changed = laterOf(changed, changeTime(part, LinkOption.NOFOLLOW_LINKS));
-        recordSymlinkTimes(part.resolveSibling(Files.readSymbolicLink(part)), followed + 1);
+        recordSymlinkTimes(part.resolveSibling(Files.readSymbolicLink(part)), linksFollowed + 1);
       }
     }
   }

@@ -158,7 +158,7 @@ public final class PoundConnection {
           decoder.feed(buffer.flip(), frame -> frames.onFrame(frame, dump));
         }
       }
-      if (activeDump != null && !advanceDump(activeDump, bytes, onDump)) {
+      if (activeDump != null && !completeDumpIfEndDetected(activeDump, bytes, onDump)) {
         return;
       }
       if (sender.isStalled()
@@ -168,9 +168,9 @@ public final class PoundConnection {
     }
   }
 
-  private boolean advanceDump(DumpEndDetector activeDump, int bytes, DumpHandler onDump)
-      throws IOException {
-    Dump done = activeDump.advanceAndReturnCompletedDump(bytes, System.nanoTime(), wire);
+  private boolean completeDumpIfEndDetected(
+      DumpEndDetector activeDump, int bytesRead, DumpHandler onDump) throws IOException {
+    Dump done = activeDump.advanceAndReturnCompletedDump(bytesRead, System.nanoTime(), wire);
     if (done == null) {
       return true;
     }
@@ -320,14 +320,14 @@ public final class PoundConnection {
   }
 
   private CompletableFuture<Dump> requestDumpWithCanary() throws IOException {
-    return sendDumpRequest(/* prove= */ true);
+    return sendDumpRequest(/* checkEventDelivery= */ true);
   }
 
-  private CompletableFuture<Dump> sendDumpRequest(boolean prove) throws IOException {
+  private CompletableFuture<Dump> sendDumpRequest(boolean checkEventDelivery) throws IOException {
     long generation = frames.nextDumpSequenceNumber();
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
-        prove && runningConfig != null
+        checkEventDelivery && runningConfig != null
             ? CanarySession.create(runningConfig, config.farm(), generation)
             : Optional.empty();
     DumpEndDetector next =

@@ -33,18 +33,19 @@ final class PoundDeletionPolicy {
    * the local copy of Pound's sessions ({@link Mirror}). Call {@link #discardIfServiceEmptied}
    * after each batch of deletions.
    *
-   * @param last the session as Pound last reported it, or null if unknown
+   * @param lastReportedSession the session as Pound last reported it, or null if unknown
    * @return whether to replicate the deletion now
    */
-  boolean onDeletion(HttpKey key, @Nullable HttpSession last) {
+  boolean onDeletion(HttpKey key, @Nullable HttpSession lastReportedSession) {
     HostClock clock = link.config().clock();
-    boolean expired = last != null && link.farm().isExpired(last, clock);
-    if (!expired && mayHaveExpiredByClockStep(key, last, clock)) {
+    boolean expired =
+        lastReportedSession != null && link.farm().isExpired(lastReportedSession, clock);
+    if (!expired && mayHaveExpiredEarlyDueToClockStep(key, lastReportedSession, clock)) {
       pendingDeletions.incrementDiscardedCount();
       return false;
     }
     long due = clock.steadyMillis() + (expired ? 0 : link.config().deleteHold().toMillis());
-    Long backend = last == null ? null : Long.valueOf(last.backend());
+    Long backend = lastReportedSession == null ? null : Long.valueOf(lastReportedSession.backend());
     return pendingDeletions.add(key, backend, due) && expired;
   }
 
@@ -53,13 +54,13 @@ final class PoundDeletionPolicy {
    * that like any other deletion. Such a session stays in the cluster until {@link
    * PoundExpirySweep} removes it.
    */
-  private boolean mayHaveExpiredByClockStep(
-      HttpKey key, @Nullable HttpSession last, HostClock clock) {
+  private boolean mayHaveExpiredEarlyDueToClockStep(
+      HttpKey key, @Nullable HttpSession lastReportedSession, HostClock clock) {
     long ttlMs = link.farm().ttlMs(key);
-    if (last == null) {
+    if (lastReportedSession == null) {
       return clock.wasSetForwardWithin(ttlMs);
     }
-    long idleMs = clock.clusterMillis() - last.lastAccessMs();
+    long idleMs = clock.clusterMillis() - lastReportedSession.lastAccessMs();
     long stepMs = clock.forwardStepsWithinMs(ttlMs > 0 ? Math.min(ttlMs, idleMs) : idleMs);
     return stepMs > 0 && idleMs + stepMs + ROUNDING_MS >= ttlMs;
   }

@@ -82,7 +82,7 @@ public final class PoundFarm {
   static PoundFarm read(Path file, String farm) throws FarmConfigException {
     PoundFarm read = new FarmConfigReader(file).read();
     String name = read.config.name();
-    if (!name.equals(farm) && !withoutBlanksAndQuotes(name).equals(farm)) {
+    if (!name.equals(farm) && !stripBlanksAndQuotes(name).equals(farm)) {
       String named =
           name.isEmpty()
               ? "the file has no Name directive"
@@ -100,7 +100,7 @@ public final class PoundFarm {
    * Strips the surrounding whitespace and quotes, which Pound treats as part of the farm name but
    * operators do not.
    */
-  private static String withoutBlanksAndQuotes(String name) {
+  private static String stripBlanksAndQuotes(String name) {
     String stripped = name.strip();
     return stripped.length() > 2 && stripped.startsWith("\"") && stripped.endsWith("\"")
         ? stripped.substring(1, stripped.length() - 1)
@@ -155,8 +155,8 @@ public final class PoundFarm {
    * Returns the service at the given positions, even if it has no sticky sessions, or null if there
    * is none.
    */
-  FarmLabels.@Nullable LabelledService serviceAt(int listener, int service) {
-    return allServiceLabels.findByPosition(listener, service);
+  FarmLabels.@Nullable ServiceWithStableIds serviceAt(int listener, int service) {
+    return allServiceLabels.findServiceByPosition(listener, service);
   }
 
   /**
@@ -202,8 +202,9 @@ public final class PoundFarm {
    * service or backend is unknown.
    */
   public Optional<HttpSession> labelled(HttpSession reported) {
-    FarmLabels.LabelledService service =
-        stickyServiceLabels.findByPosition(reported.key().listener(), reported.key().service());
+    FarmLabels.ServiceWithStableIds service =
+        stickyServiceLabels.findServiceByPosition(
+            reported.key().listener(), reported.key().service());
     // Pound reports an Emergency backend as backend 0 with a different address. Such sessions are
     // not replicated.
     if (service == null || config.findPositionMismatch(reported).isPresent()) {
@@ -211,7 +212,7 @@ public final class PoundFarm {
     }
     return Optional.of(
         new HttpSession(
-            service.toLabelledKey(reported.key()),
+            service.toKeyWithStableIds(reported.key()),
             service.backendLabels[(int) reported.backend()],
             reported.address(),
             reported.lastAccessMs()));
@@ -223,8 +224,8 @@ public final class PoundFarm {
    */
   public Optional<HttpKey> labelled(HttpKey positions) {
     return Optional.ofNullable(
-            stickyServiceLabels.findByPosition(positions.listener(), positions.service()))
-        .map(service -> service.toLabelledKey(positions));
+            stickyServiceLabels.findServiceByPosition(positions.listener(), positions.service()))
+        .map(service -> service.toKeyWithStableIds(positions));
   }
 
   /**
@@ -275,9 +276,9 @@ public final class PoundFarm {
       Optional<Reason> reason = config.findPositionMismatch(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
-    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
+    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     if (service == null) {
-      return new Place(null, missingServiceReason(session));
+      return new Place(null, determineWhyServiceIsMissing(session));
     }
     Integer backend = service.backendPositions.get(session.backend());
     return backend == null
@@ -288,8 +289,8 @@ public final class PoundFarm {
             null);
   }
 
-  private Reason missingServiceReason(HttpSession session) {
-    if (stickyServiceLabels.isAmbiguous(session.key())) {
+  private Reason determineWhyServiceIsMissing(HttpSession session) {
+    if (stickyServiceLabels.matchesSeveralServices(session.key())) {
       return Reason.AMBIGUOUS_SERVICE;
     }
     boolean backendIsThere =
@@ -318,11 +319,11 @@ public final class PoundFarm {
    * @return true if the key has that current ID or matches no service; false if the key identifies
    *     its service by an alternative stable ID or by its position in pound.cfg
    */
-  boolean isServiceLabelUpToDate(HttpKey key) {
+  boolean hasCurrentStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }
-    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
+    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     return service == null || service.label == key.service();
   }
 
@@ -334,7 +335,7 @@ public final class PoundFarm {
     if (!key.isLabelled()) {
       return config.service(key) == null ? null : key;
     }
-    FarmLabels.LabelledService service = stickyServiceLabels.findByLabel(key);
+    FarmLabels.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
     return service == null ? null : service.toPositionalKey(key);
   }
 

@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 final class PoundFrameHandler {
   private final Mirror mirror;
   private final SentSessions sent;
-  private final ReadBackSchedule readBack = new ReadBackSchedule();
+  private final PoundVerificationDumpSchedule readBack = new PoundVerificationDumpSchedule();
   private final FarmFile farm;
   private final HostClock clock;
-  private final PoundTime time;
+  private final PoundTimestampConverter time;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Consumer<HttpKey> deletionCallback = key -> {};
   private final AtomicLong generation = new AtomicLong();
@@ -28,7 +28,11 @@ final class PoundFrameHandler {
   private final AtomicLong global = new AtomicLong();
 
   PoundFrameHandler(
-      Mirror mirror, SentSessions sent, FarmFile farm, HostClock clock, PoundTime time) {
+      Mirror mirror,
+      SentSessions sent,
+      FarmFile farm,
+      HostClock clock,
+      PoundTimestampConverter time) {
     this.mirror = mirror;
     this.sent = sent;
     this.farm = farm;
@@ -77,7 +81,7 @@ final class PoundFrameHandler {
    * Returns the number of reported sessions that were ignored because they had already exceeded
    * their TTL.
    */
-  long expiredOnArrivalCount() {
+  long alreadyExpiredSessionReportCount() {
     return late.get();
   }
 
@@ -157,23 +161,23 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanary(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      recordDeletionAsEarlyOrExpired(
+      recordWhetherDeletedSessionHadExpired(
           reported == null ? null : reported.session(), sent.remove(key));
       notifyDeleted(key);
     }
   }
 
   /**
-   * Tells the {@link ReadBackSchedule}, which times the next session dump, whether a session that
-   * Pound deleted had reached its TTL. A session of which ssyncd has no copy counts as expired,
-   * because ssyncd discards its copies of expired sessions.
+   * Tells the {@link PoundVerificationDumpSchedule}, which times the next session dump, whether a
+   * session that Pound deleted had reached its TTL. A session of which ssyncd has no copy counts as
+   * expired, because ssyncd discards its copies of expired sessions.
    *
-   * @param reported the session as Pound last reported it, or null
-   * @param written the session as ssyncd last wrote it to Pound, or null
+   * @param reportedByPound the session as Pound last reported it, or null
+   * @param writtenToPound the session as ssyncd last wrote it to Pound, or null
    */
-  private void recordDeletionAsEarlyOrExpired(
-      @Nullable HttpSession reported, @Nullable HttpSession written) {
-    if (isUnexpired(reported) || isUnexpired(written)) {
+  private void recordWhetherDeletedSessionHadExpired(
+      @Nullable HttpSession reportedByPound, @Nullable HttpSession writtenToPound) {
+    if (isUnexpired(reportedByPound) || isUnexpired(writtenToPound)) {
       readBack.onSessionDeletedBeforeExpiry();
     } else {
       readBack.onSessionExpired(System.nanoTime());

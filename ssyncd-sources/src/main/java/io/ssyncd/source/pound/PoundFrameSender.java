@@ -173,14 +173,14 @@ final class PoundFrameSender {
    * block, because these frames are small enough to fit into the socket buffer as long as Pound
    * keeps reading.
    *
-   * @param encoding writes the frames into the given buffer
+   * @param frameWriter writes the frames into the given buffer
    * @throws IOException if the connection closed, or the socket buffer stayed full for {@link
    *     PoundLinkConfig#closeTimeout}
    */
-  void sendControlFrames(Consumer<ByteBuffer> encoding) throws IOException {
+  void sendControlFrames(Consumer<ByteBuffer> frameWriter) throws IOException {
     sendLock.lock();
     try {
-      encoding.accept(controlBuffer.clear());
+      frameWriter.accept(controlBuffer.clear());
       send(controlBuffer.flip(), config.closeTimeout(), InterruptPolicy.CONTINUE);
     } catch (InterruptedException e) {
       throw new AssertionError("an uninterruptible send was interrupted", e);
@@ -196,12 +196,12 @@ final class PoundFrameSender {
    *
    * @return false if nothing was sent because another thread is sending
    */
-  boolean trySendControlFrames(Consumer<ByteBuffer> encoding) throws IOException {
+  boolean trySendControlFrames(Consumer<ByteBuffer> frameWriter) throws IOException {
     if (!sendLock.tryLock()) {
       return false;
     }
     try {
-      sendControlFrames(encoding);
+      sendControlFrames(frameWriter);
       return true;
     } finally {
       sendLock.unlock();

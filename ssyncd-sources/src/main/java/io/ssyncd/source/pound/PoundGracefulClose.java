@@ -49,24 +49,25 @@ final class PoundGracefulClose {
    *     more, because Pound would treat any further data, even from a new connection, as the rest
    *     of that frame.
    */
-  void close(PoundSocket first, boolean frameTruncated) {
-    try (first) {
-      if ((first.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP) != 0) {
+  void close(PoundSocket socketToClose, boolean frameTruncated) {
+    try (socketToClose) {
+      if ((socketToClose.socketQueueForReaderThread().awaitReadable(0) & SocketQueue.HUNG_UP)
+          != 0) {
         return;
       }
       if (frameTruncated) {
-        halfCloseAndAwaitEof(first);
+        halfCloseAndAwaitEof(socketToClose);
         return;
       }
       try (PoundSocket second = PoundSocket.connect(path)) {
         if (second.peerCredentials().getPid() == peer.process().pid()) {
-          stopEventsOnFirstConnection(first, second);
-          halfCloseAndAwaitEof(first);
+          stopEventsOnFirstConnection(socketToClose, second);
+          halfCloseAndAwaitEof(socketToClose);
           halfCloseAndAwaitEof(second);
           return;
         }
       }
-      halfCloseAndAwaitEof(first);
+      halfCloseAndAwaitEof(socketToClose);
     } catch (IOException e) {
       log.info(
           "Farm {}: the connection to Pound was not closed cleanly: {}",

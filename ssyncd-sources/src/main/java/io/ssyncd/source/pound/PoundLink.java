@@ -38,7 +38,7 @@ public final class PoundLink implements AutoCloseable {
   private final PoundUserCheck userCheck;
   private final Mirror mirror;
   private final SentSessions sent;
-  private final PoundTime time;
+  private final PoundTimestampConverter time;
   private final PoundFrameHandler frames;
   private final Thread reader;
   private final ReentrantLock backoffLock = new ReentrantLock();
@@ -67,7 +67,7 @@ public final class PoundLink implements AutoCloseable {
     this.health = new PoundLinkHealth(config);
     this.eventStreamCheck = new EventStreamCheck(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
-    this.time = new PoundTime(config.clock(), farm);
+    this.time = new PoundTimestampConverter(config.clock(), farm);
     this.sent =
         new SentSessions(config, mirror, each -> farm.isExpired(each, config.clock()), this::later);
     this.frames = new PoundFrameHandler(mirror, sent, farm, config.clock(), time);
@@ -93,7 +93,7 @@ public final class PoundLink implements AutoCloseable {
    * Returns the converter between Pound's timestamps and the clock that the cluster's members
    * share.
    */
-  public PoundTime timestampConverter() {
+  public PoundTimestampConverter timestampConverter() {
     return time;
   }
 
@@ -254,7 +254,7 @@ public final class PoundLink implements AutoCloseable {
         mirror.overflows(),
         frames.frameCount(),
         health.protocolErrorCount(),
-        frames.expiredOnArrivalCount(),
+        frames.alreadyExpiredSessionReportCount(),
         frames.unexpectedFrameCount(),
         health.connectionCount(),
         warnings);
@@ -353,8 +353,8 @@ public final class PoundLink implements AutoCloseable {
   }
 
   /** Handles a completed dump on the reader thread. Returns false to force a reconnect. */
-  private boolean onDumpComplete(PoundConnection now, Dump dump) {
-    PeerProcess process = now.peer().process();
+  private boolean onDumpComplete(PoundConnection dumpedConnection, Dump dump) {
+    PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures = eventStreamCheck.recordFailure(process, System.nanoTime());
       if (consecutiveFailures
@@ -396,7 +396,7 @@ public final class PoundLink implements AutoCloseable {
     List<Mirrored> absent = List.of();
     if (dump.proves()) {
       absent =
-          mirror.removeIfNotSeenSince(
+          mirror.removeIfNotReportedSinceDump(
               dump.generation(),
               session -> dump.end() == Dump.End.MARKER || farm.isExpired(session, config.clock()));
       for (Mirrored session : absent) {

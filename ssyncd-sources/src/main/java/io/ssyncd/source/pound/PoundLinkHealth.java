@@ -50,10 +50,10 @@ final class PoundLinkHealth {
   }
 
   /** Records that Pound sent data that is not a valid frame. */
-  void onProtocolError(Warning what) {
+  void onProtocolError(Warning warning) {
     malformed.incrementAndGet();
-    lastProtocolError = new ProtocolError(what, System.nanoTime());
-    log.warn("Farm {}: {}", config.farm(), what.text());
+    lastProtocolError = new ProtocolError(warning, System.nanoTime());
+    log.warn("Farm {}: {}", config.farm(), warning.text());
   }
 
   /**
@@ -72,14 +72,14 @@ final class PoundLinkHealth {
   }
 
   /** Returns the current warnings about the connection to Pound. */
-  List<Warning> warnings(@Nullable PoundConnection now, Mirror mirror) {
+  List<Warning> warnings(@Nullable PoundConnection connection, Mirror mirror) {
     List<Warning> all = new ArrayList<>();
     Warning current = problem;
     if (current != null) {
       all.add(current);
     }
-    if (now != null) {
-      addConnectionWarnings(now, all);
+    if (connection != null) {
+      addConnectionWarnings(connection, all);
     }
     if (mirror.size() >= mirror.bound()) {
       all.add(
@@ -98,17 +98,17 @@ final class PoundLinkHealth {
     return all;
   }
 
-  private void addConnectionWarnings(PoundConnection now, List<Warning> all) {
-    if (now.isStalled()) {
+  private void addConnectionWarnings(PoundConnection connection, List<Warning> all) {
+    if (connection.isStalled()) {
       all.add(
           WarningCatalogue.POUND_STALLED.createWarning(
               config.socket()
                   + ": Pound does not respond on its session socket. Check whether the Pound"
                   + " process is stopped or hung."));
     }
-    Dump dump = now.lastDump();
+    Dump dump = connection.lastDump();
     if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
-      all.add(noEventsWarning(config.socket(), now.peer().process()));
+      all.add(noEventsWarning(config.socket(), connection.peer().process()));
     }
   }
 

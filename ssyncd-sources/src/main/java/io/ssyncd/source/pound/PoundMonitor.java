@@ -40,7 +40,7 @@ public final class PoundMonitor {
   private final PoundLink link;
   private final Duration pingInterval;
   private final Duration pingTimeout;
-  private final ReconnectLimit reconnects = new ReconnectLimit();
+  private final PoundReconnectRateLimiter reconnects = new PoundReconnectRateLimiter();
   private @Nullable PoundConnection watched;
   private @Nullable ForeignConnectionDetector detector;
   private long connectedNanos;

@@ -47,7 +47,7 @@ final class PoundOverrides {
    * Returns whether this object holds all manual poundctl changes. Returns false if the list was
    * truncated to {@link #MAX_CHANGES} entries.
    */
-  boolean isUntruncated() {
+  boolean containsAllOverrides() {
     return complete;
   }
 
@@ -56,11 +56,12 @@ final class PoundOverrides {
    * service or backend that is disabled in the running Pound but enabled in pound.cfg, or the
    * reverse.
    */
-  static PoundOverrides fromDisabledFlags(PoundFarm farm, Map<ComponentPosition, Boolean> state) {
+  static PoundOverrides fromDisabledFlags(
+      PoundFarm farm, Map<ComponentPosition, Boolean> disabledByComponent) {
     Map<StableComponentId, Boolean> changes = new LinkedHashMap<>();
-    state.forEach(
+    disabledByComponent.forEach(
         (component, disabled) -> {
-          StableComponentId label = labelOf(farm, component);
+          StableComponentId label = findStableId(farm, component);
           if (label != null && disabled != farm.isDisabled(component)) {
             changes.put(label, disabled);
           }
@@ -74,7 +75,8 @@ final class PoundOverrides {
    * Returns the stable ID of a listener, service or backend, or null if it is ambiguous or not in
    * the farm.
    */
-  private static @Nullable StableComponentId labelOf(PoundFarm farm, ComponentPosition component) {
+  private static @Nullable StableComponentId findStableId(
+      PoundFarm farm, ComponentPosition component) {
     if (component.listener() >= farm.config().listeners().size()) {
       return null;
     }
@@ -82,7 +84,8 @@ final class PoundOverrides {
     if (component.service() < 0) {
       return farm.hasSingleListenerOn(port) ? new StableComponentId(port, 0, 0) : null;
     }
-    FarmLabels.LabelledService service = farm.serviceAt(component.listener(), component.service());
+    FarmLabels.ServiceWithStableIds service =
+        farm.serviceAt(component.listener(), component.service());
     if (service == null) {
       return null;
     }
@@ -103,15 +106,16 @@ final class PoundOverrides {
   /**
    * Computes the poundctl changes that bring a Pound into the state that this object describes.
    *
-   * @param state whether each listener, service and backend is currently disabled in that Pound
+   * @param disabledByComponent whether each listener, service and backend is currently disabled in
+   *     that Pound
    * @return the components to change, each mapped to true for disable or false for enable
    */
-  Map<ComponentPosition, Boolean> requiredChanges(
-      PoundFarm farm, Map<ComponentPosition, Boolean> state) {
+  Map<ComponentPosition, Boolean> computeEnableAndDisableChanges(
+      PoundFarm farm, Map<ComponentPosition, Boolean> disabledByComponent) {
     Map<ComponentPosition, Boolean> due = new LinkedHashMap<>();
-    state.forEach(
+    disabledByComponent.forEach(
         (component, disabled) -> {
-          StableComponentId label = labelOf(farm, component);
+          StableComponentId label = findStableId(farm, component);
           if (label == null) {
             return;
           }

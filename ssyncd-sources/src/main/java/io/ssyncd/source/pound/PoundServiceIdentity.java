@@ -40,9 +40,9 @@ record PoundServiceIdentity(
    *     as URL patterns, of a service that has a name. If an unnamed service has the same rules,
    *     the unnamed service gets this stable ID.
    */
-  record LabelCandidate(String text, boolean yieldsToUnnamedService) {
-    static LabelCandidate ofNormalPrecedence(String text) {
-      return new LabelCandidate(text, /* yieldsToUnnamedService= */ false);
+  record StableIdCandidate(String text, boolean yieldsToUnnamedService) {
+    static StableIdCandidate ofNormalPrecedence(String text) {
+      return new StableIdCandidate(text, /* yieldsToUnnamedService= */ false);
     }
   }
 
@@ -59,17 +59,19 @@ record PoundServiceIdentity(
    * necessarily unique among the services on one port. The format of the strings must never change,
    * because replicated records contain their hashes.
    *
-   * @param number distinguishes services on one port that have the same {@link #combinedIdentity}:
-   *     1 for the first such service, 2 for the second, and so on
+   * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
+   *     {@link #combinedIdentity}: 1 for the first such service, 2 for the second, and so on
    */
-  List<LabelCandidate> labelCandidates(int number) {
-    List<LabelCandidate> texts = new ArrayList<>();
+  List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
+    List<StableIdCandidate> texts = new ArrayList<>();
     if (!name.isEmpty()) {
-      texts.add(LabelCandidate.ofNormalPrecedence("name " + name));
+      texts.add(StableIdCandidate.ofNormalPrecedence("name " + name));
     }
-    texts.add(new LabelCandidate("requests " + requests, !name.isEmpty()));
-    texts.add(LabelCandidate.ofNormalPrecedence("all " + combinedIdentity()));
-    texts.add(LabelCandidate.ofNormalPrecedence(number + " " + combinedIdentity()));
+    texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
+    texts.add(StableIdCandidate.ofNormalPrecedence("all " + combinedIdentity()));
+    texts.add(
+        StableIdCandidate.ofNormalPrecedence(
+            ordinalAmongIdenticalServices + " " + combinedIdentity()));
     return texts;
   }
 

@@ -36,7 +36,7 @@ public final class PoundSource implements SessionSource {
   private final Scope scope;
   private final PoundLinkConfig config;
   private final Object lock = new Object();
-  private final ProcessBinding binding = new ProcessBinding();
+  private final PoundRestartDetector binding = new PoundRestartDetector();
   private final SessionChangePublisher publisher;
   private final RecentlyCreatedRecords created = new RecentlyCreatedRecords();
 
@@ -80,7 +80,7 @@ public final class PoundSource implements SessionSource {
       publisher.reset(to);
       binding.selectProcessToReplicate(now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::publishDifferencesIfReady);
+    runOnWorker(this::resyncToClusterIfDumpIsAvailable);
   }
 
   @Override
@@ -150,7 +150,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onCapacityAvailable();
     }
-    runOnWorker(this::publishDifferencesIfReady);
+    runOnWorker(this::resyncToClusterIfDumpIsAvailable);
   }
 
   private void runOnWorker(Runnable task) {
@@ -176,7 +176,7 @@ public final class PoundSource implements SessionSource {
       if (to == null || publisher.state() == SessionChangePublisher.State.REPLACED) {
         return false;
       }
-      if (binding.checkProcessAndRememberRestart(process)) {
+      if (binding.isSameProcessElseRecordRestart(process)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -195,14 +195,14 @@ public final class PoundSource implements SessionSource {
    * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
    * events. The next completed dump then triggers this comparison.
    */
-  private void publishDifferencesIfReady() {
+  private void resyncToClusterIfDumpIsAvailable() {
     PoundConnection now = link.currentConnection();
     if (now == null || !acceptProcessOrReportRestart(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() != Dump.Liveness.DEAF) {
-      publishDifferences(selectKeyScheme(), dump.generation());
+      publishSessionsMissingOrOlderInCluster(selectKeyScheme(), dump.generation());
     }
   }
 
@@ -222,9 +222,9 @@ public final class PoundSource implements SessionSource {
     return selectKeyScheme(to != null && to.readsLabels());
   }
 
-  private PoundKeyScheme selectKeyScheme(boolean readsLabels) {
+  private PoundKeyScheme selectKeyScheme(boolean allMembersSupportStableIds) {
     PoundFarm running = link.farm().running();
-    return running == null || !readsLabels
+    return running == null || !allMembersSupportStableIds
         ? new PoundKeyScheme.PositionBasedKeyScheme()
         : new PoundKeyScheme.StableIdKeyScheme(running);
   }
@@ -264,9 +264,10 @@ public final class PoundSource implements SessionSource {
    * reported before the given dump is skipped, because Pound may have deleted it. If the session
    * still exists, it is replicated when Pound next reports it.
    *
-   * @param sinceDump the sequence number of a session dump
+   * @param minDumpSequenceNumber the sequence number of a session dump
    */
-  private void publishDifferences(PoundKeyScheme keyScheme, long sinceDump) {
+  private void publishSessionsMissingOrOlderInCluster(
+      PoundKeyScheme keyScheme, long minDumpSequenceNumber) {
     Long run;
     Intake to;
     synchronized (lock) {
@@ -296,7 +297,7 @@ public final class PoundSource implements SessionSource {
         if (session == null) {
           continue; // Skip the session, because Pound has deleted it since this loop started.
         }
-        if (session.dumpSequenceNumber() < sinceDump) {
+        if (session.dumpSequenceNumber() < minDumpSequenceNumber) {
           // Pound's latest dump lacked this session, so do not publish it now. Forget which version
           // was last replicated, so that Pound's next event for the session is always published.
           session.setLastReplicated(null);
@@ -307,7 +308,7 @@ public final class PoundSource implements SessionSource {
     }
     synchronized (lock) {
       if (publisher.isPublishingRunActive(run)) {
-        publisher.onComparisonComplete();
+        publisher.onComparisonWithReplicatedStateComplete();
       }
     }
   }
@@ -384,7 +385,7 @@ public final class PoundSource implements SessionSource {
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      publishDifferencesIfReady();
+      resyncToClusterIfDumpIsAvailable();
     }
   }
 
@@ -455,7 +456,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.skippedExistingSessionCount();
+      return publisher.preexistingSessionsNotPublishedCount();
     }
   }
 
@@ -480,7 +481,7 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return publisher.unmatchedSessionReportCount() + link.globalServiceEventCount();
+      return publisher.unknownServiceOrBackendEventCount() + link.globalServiceEventCount();
     }
   }
 
@@ -520,9 +521,9 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      publishDifferencesIfReady();
+      resyncToClusterIfDumpIsAvailable();
       synchronized (lock) {
-        publisher.onSessionsMissing(absent);
+        publisher.onSessionsMissingFromDump(absent);
       }
     }
   }

@@ -29,10 +29,11 @@ final class PoundctlSessionParser {
    *
    * @throws IOException if the input is not a session list, or is longer than {@code maxBytes}
    */
-  static void read(InputStream from, long maxBytes, Poundctl.Sessions to) throws IOException {
+  static void read(InputStream from, long maxBytes, Poundctl.Sessions sessionConsumer)
+      throws IOException {
     try (PoundctlXmlReader text = new PoundctlXmlReader(from, maxBytes)) {
       XMLStreamReader xml = newSecureFactory().createXMLStreamReader(text);
-      new PoundctlSessionParser(xml, to).parseDocument();
+      new PoundctlSessionParser(xml, sessionConsumer).parseDocument();
       xml.close();
     } catch (XMLStreamException e) {
       Throwable cause = e.getNestedException();

@@ -96,14 +96,14 @@ final class PoundctlXmlReader extends Reader {
   }
 
   /**
-   * Escapes an XML attribute value, which starts after {@code before} and ends at the last
-   * occurrence of {@code after}. The last occurrence is used because a session key may itself
-   * contain the {@code after} delimiter.
+   * Escapes an XML attribute value, which starts after {@code startDelimiter} and ends at the last
+   * occurrence of {@code endDelimiter}. The last occurrence is used because a session key may
+   * itself contain the {@code endDelimiter} delimiter.
    */
-  private static String escapeAttribute(String text, String before, String after) {
-    int begin = text.indexOf(before) + before.length();
-    int end = text.lastIndexOf(after);
-    if (begin < before.length() || end < begin) {
+  private static String escapeAttribute(String text, String startDelimiter, String endDelimiter) {
+    int begin = text.indexOf(startDelimiter) + startDelimiter.length();
+    int end = text.lastIndexOf(endDelimiter);
+    if (begin < startDelimiter.length() || end < begin) {
       return text;
     }
     StringBuilder out = new StringBuilder(text.length() + 16).append(text, 0, begin);

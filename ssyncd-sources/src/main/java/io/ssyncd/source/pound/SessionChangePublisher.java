@@ -62,17 +62,17 @@ final class SessionChangePublisher {
    * <p>Passing a new ingest queue means that this member has just become leader. The setting {@code
    * http.adopt} then decides whether the sessions that Pound already holds are replicated.
    *
-   * @param to the ingest queue to publish to, or null to stop
+   * @param ingestQueue the ingest queue to publish to, or null to stop
    */
-  void reset(@Nullable Intake to) {
+  void reset(@Nullable Intake ingestQueue) {
     runId++;
-    if (to != null && to != lastIntake) {
+    if (ingestQueue != null && ingestQueue != lastIntake) {
       skippingExistingSessions = config.adopt() == Adopt.NEVER;
       notAdopted = 0;
-      lastIntake = to;
+      lastIntake = ingestQueue;
     }
-    intake = to;
-    state = to == null ? State.STOPPED : State.WAITING;
+    intake = ingestQueue;
+    state = ingestQueue == null ? State.STOPPED : State.WAITING;
     delayedDeletes.clear();
   }
 
@@ -101,11 +101,11 @@ final class SessionChangePublisher {
    * @return the ID of this publishing run, which stays valid until the next {@link #reset}; null if
    *     the current state does not allow publishing
    */
-  @Nullable Long startPublishing(PoundKeyScheme by) {
+  @Nullable Long startPublishing(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {
       return null;
     }
-    keyScheme = by;
+    keyScheme = newKeyScheme;
     state = State.REPORTING;
     return runId;
   }
@@ -121,11 +121,11 @@ final class SessionChangePublisher {
   /**
    * Returns whether publishing is active and has not been restarted since the given run began.
    *
-   * @param sinceRun the run ID that {@link #startPublishing} returned; each {@link #reset}
+   * @param expectedRunId the run ID that {@link #startPublishing} returned; each {@link #reset}
    *     invalidates earlier IDs
    */
-  boolean isPublishingRunActive(long sinceRun) {
-    return runId == sinceRun && state == State.REPORTING;
+  boolean isPublishingRunActive(long expectedRunId) {
+    return runId == expectedRunId && state == State.REPORTING;
   }
 
   State state() {
@@ -146,37 +146,40 @@ final class SessionChangePublisher {
    * <p>Two kinds of sessions are skipped until they next change: existing sessions under {@code
    * http.adopt = never}, and sessions that the cluster has already deleted.
    *
-   * @param known the replicated version, or null if there is none
-   * @param leftover whether the cluster has deleted the session although Pound still holds it; see
-   *     {@link io.ssyncd.table.TableView#isLeftover}
+   * @param replicatedVersion the replicated version, or null if there is none
+   * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
+   *     it; see {@link io.ssyncd.table.TableView#isLeftover}
    */
-  void publishIfNewer(Mirrored session, @Nullable HttpSession known, boolean leftover) {
+  void publishIfNewer(
+      Mirrored session, @Nullable HttpSession replicatedVersion, boolean deletedByCluster) {
     HttpSession now = session.session();
-    if (leftover) {
+    if (deletedByCluster) {
       session.setVersionSkippedByLeader(now);
     }
-    boolean newer = known == null || now.lastAccessMs() > known.lastAccessMs();
+    boolean newer =
+        replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
     if (!newer) {
-      session.setLastReplicated(known);
+      session.setLastReplicated(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishExistingSession(session, known);
+      publishExistingSessionUnlessSkipped(session, replicatedVersion);
     }
   }
 
-  private void publishExistingSession(Mirrored session, @Nullable HttpSession known) {
+  private void publishExistingSessionUnlessSkipped(
+      Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionSkippedByLeader(session.session());
       notAdopted++;
     }
     if (session.session().equals(session.versionSkippedByLeader())) {
-      session.setLastReplicated(known);
+      session.setLastReplicated(replicatedVersion);
     } else {
       publishSession(session);
     }
   }
 
   /** Called after all of Pound's sessions have been compared with the replicated state. */
-  void onComparisonComplete() {
+  void onComparisonWithReplicatedStateComplete() {
     if (skippingExistingSessions && notAdopted > 0) {
       log.warn(
           "Farm {}: Pound already had {} sessions when this member became leader. Because"
@@ -192,14 +195,14 @@ final class SessionChangePublisher {
    * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
    * member became leader.
    */
-  long skippedExistingSessionCount() {
+  long preexistingSessionsNotPublishedCount() {
     return intake == null ? 0 : notAdopted;
   }
 
   /**
    * Returns how many of Pound's session reports matched no service or backend in its configuration.
    */
-  long unmatchedSessionReportCount() {
+  long unknownServiceOrBackendEventCount() {
     return unknownServiceCount;
   }
 
@@ -207,13 +210,13 @@ final class SessionChangePublisher {
    * Handles a new or updated session that Pound reported. The session is published unless its
    * updates are rate-limited or publishing is suspended.
    *
-   * @param dumping whether Pound is sending a dump of all its sessions, so that the report may not
-   *     be a live event
+   * @param duringSessionDump whether Pound is sending a dump of all its sessions, so that the
+   *     report may not be a live event
    * @return false if the session was deferred until all of Pound's sessions are next compared with
    *     the replicated state. A deferred session is not published if this member loses leadership
    *     first.
    */
-  boolean onSessionReported(Mirrored session, boolean dumping) {
+  boolean onSessionReported(Mirrored session, boolean duringSessionDump) {
     delayedDeletes.cancel(session.session().key());
     if (state != State.REPORTING) {
       return state == State.OVERFLOWED;
@@ -221,10 +224,10 @@ final class SessionChangePublisher {
     // Defer a session that arrives during a dump and has no known replicated version, because the
     // cluster may hold a newer one. All of Pound's sessions are compared with the replicated state
     // after the dump.
-    if (dumping && session.lastReplicated() == null) {
+    if (duringSessionDump && session.lastReplicated() == null) {
       return false;
     }
-    if (shouldPublish(session, dumping)) {
+    if (shouldPublish(session, duringSessionDump)) {
       publishSession(session);
     } else {
       throttledCount++;
@@ -232,7 +235,7 @@ final class SessionChangePublisher {
     return true;
   }
 
-  private boolean shouldPublish(Mirrored session, boolean dumping) {
+  private boolean shouldPublish(Mirrored session, boolean duringSessionDump) {
     HttpSession before = session.lastReplicated();
     HttpSession now = session.session();
     if (before == null) {
@@ -244,25 +247,25 @@ final class SessionChangePublisher {
       // this as a live event, always publish it. If the session comes from a dump of all sessions,
       // publish it only if its last-access time is later. Equal times do not show which version is
       // newer, because their resolution is one second.
-      return !dumping || moved > 0;
+      return !duringSessionDump || moved > 0;
     }
     long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
     // Throttle updates: publish only if the last-access time has advanced by at least the interval.
     // A live event (as opposed to a session dump) is also published if its time has moved back by
     // at least the interval. In that case, the last replicated time may have come from a clock that
     // was ahead.
-    return moved >= interval || !dumping && moved <= -interval;
+    return moved >= interval || !duringSessionDump && moved <= -interval;
   }
 
   /** Handles Pound's report that it deleted a session. */
-  void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
-    if (publishOrDelayDeletion(key, last)) {
+  void onSessionDeleted(HttpKey key, @Nullable Mirrored lastKnownSession) {
+    if (publishOrDelayDeletion(key, lastKnownSession)) {
       deletes.discardIfServiceEmptied(key);
     }
   }
 
   /** Handles sessions that a dump showed to be no longer in Pound. */
-  void onSessionsMissing(Collection<Mirrored> sessions) {
+  void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
             .filter(session -> publishOrDelayDeletion(session.session().key(), session))
@@ -279,11 +282,11 @@ final class SessionChangePublisher {
    *
    * @return true if the deletion was delayed
    */
-  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored last) {
+  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored lastKnownSession) {
     if (intake == null || state == State.REPLACED || link.mirror().contains(key)) {
       return false;
     }
-    if (deletes.onDeletion(key, last == null ? null : last.session())) {
+    if (deletes.onDeletion(key, lastKnownSession == null ? null : lastKnownSession.session())) {
       publishDeletion(key);
       return false;
     }
@@ -299,13 +302,13 @@ final class SessionChangePublisher {
    * Proposes the deletion of an expired session, unless a delayed deletion is already pending for
    * it.
    *
-   * @param local the session's key in the local Pound, or null if the local Pound has no matching
-   *     service
+   * @param localPoundKey the session's key in the local Pound, or null if the local Pound has no
+   *     matching service
    */
-  void publishExpiry(HttpKey replicated, @Nullable HttpKey local) {
-    if (local == null || !delayedDeletes.contains(local)) {
+  void publishExpiry(HttpKey keyInReplicatedState, @Nullable HttpKey localPoundKey) {
+    if (localPoundKey == null || !delayedDeletes.contains(localPoundKey)) {
       expired++;
-      offerToIngestQueue(new Mutation.Delete(replicated));
+      offerToIngestQueue(new Mutation.Delete(keyInReplicatedState));
     }
   }
 
@@ -317,22 +320,27 @@ final class SessionChangePublisher {
    * version is moved. After a submitted deletion, nothing is published under the new key. A
    * deletion that has not been submitted yet is ignored.
    *
-   * @param local the same session, with the service and backend indexes of the local Pound
+   * @param sessionInLocalPound the same session, with the service and backend indexes of the local
+   *     Pound
    * @param alreadyReplicated whether the replicated state already has an equally recent or newer
    *     session under the new key
    * @return false if the ingest queue is full
    */
   boolean moveToNewKey(
-      HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated) {
-    Mirrored mirrored = link.mirror().find(local.key());
+      HttpSession sessionWithOldKey,
+      HttpSession sessionInLocalPound,
+      HttpSession sessionWithNewKey,
+      boolean alreadyReplicated) {
+    Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
     HttpSession lastReplicated = mirrored == null ? null : mirrored.lastReplicated();
     HttpSession newest =
-        lastReplicated != null && isMoreRecentThanLocalVersion(lastReplicated, local)
-            ? keyScheme.toReplicatedSession(lastReplicated).orElse(to)
-            : to;
-    boolean done = alreadyReplicated || delayedDeletes.isDeletionSubmitted(local.key());
+        lastReplicated != null && isMoreRecentThanLocalVersion(lastReplicated, sessionInLocalPound)
+            ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
+            : sessionWithNewKey;
+    boolean done =
+        alreadyReplicated || delayedDeletes.isDeletionSubmitted(sessionInLocalPound.key());
     return (done || offerToIngestQueue(new Mutation.Put(newest)))
-        && offerToIngestQueue(new Mutation.Delete(from.key()));
+        && offerToIngestQueue(new Mutation.Delete(sessionWithOldKey.key()));
   }
 
   private static boolean isMoreRecentThanLocalVersion(
@@ -345,7 +353,7 @@ final class SessionChangePublisher {
     HttpSession now = session.session();
     HttpSession replicatedForm =
         keyScheme
-            .toReplicatedSession(link.timestampConverter().capTimestampAtNow(now))
+            .toReplicatedSession(link.timestampConverter().capLastAccessAtCurrentTime(now))
             .orElse(null);
     if (replicatedForm == null) {
       // Skip and count the session, because its service or backend is not in pound.cfg.

@@ -15,15 +15,20 @@ final class SessionKeyMigration {
   @FunctionalInterface
   interface SessionMoveCallback {
     /**
-     * Replaces the replicated session {@code from}, which has an outdated key, with {@code to},
-     * which has the current key.
+     * Replaces the replicated session {@code sessionWithOldKey}, which has an outdated key, with
+     * {@code to}, which has the current key.
      *
-     * @param local the same session, with the service and backend indexes of the local Pound
+     * @param sessionInLocalPound the same session, with the service and backend indexes of the
+     *     local Pound
      * @param alreadyReplicated whether the replicated state already has an equally recent or newer
      *     session under the new key
      * @return false to stop migrating further sessions
      */
-    boolean move(HttpSession from, HttpSession local, HttpSession to, boolean alreadyReplicated);
+    boolean move(
+        HttpSession sessionWithOldKey,
+        HttpSession sessionInLocalPound,
+        HttpSession sessionWithNewKey,
+        boolean alreadyReplicated);
   }
 
   private SessionKeyMigration() {}
@@ -32,7 +37,7 @@ final class SessionKeyMigration {
       PoundFarm farm, TableView table, List<SessionRecord> records, SessionMoveCallback mover) {
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (farm.isServiceLabelUpToDate(session.key())) {
+      if (farm.hasCurrentStableServiceId(session.key())) {
         continue;
       }
       HttpSession placed = farm.place(session).session();

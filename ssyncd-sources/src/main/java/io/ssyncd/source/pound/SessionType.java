@@ -32,9 +32,9 @@ public enum SessionType {
   }
 
   /** Parses a session type from pound.cfg. Returns empty if Pound does not know the type. */
-  static Optional<SessionType> parse(String word) {
+  static Optional<SessionType> parse(String typeName) {
     for (SessionType type : values()) {
-      if (type != NONE && type.name().equals(word.toUpperCase(Locale.ROOT))) {
+      if (type != NONE && type.name().equals(typeName.toUpperCase(Locale.ROOT))) {
         return Optional.of(type);
       }
     }

@@ -44,20 +44,21 @@ final class StandbySessionPublisher {
     return intake;
   }
 
-  void setKeyScheme(PoundKeyScheme now) {
-    keyScheme = now;
+  void setKeyScheme(PoundKeyScheme newKeyScheme) {
+    keyScheme = newKeyScheme;
   }
 
-  void onSessionReported(Mirrored mirrored, boolean dumping) {
+  void onSessionReported(Mirrored mirrored, boolean duringSessionDump) {
     HttpSession session = mirrored.session();
-    if (dumping
+    if (duringSessionDump
         && (hasSameBackendAndIsNoNewerThan(session, mirrored.versionBeforeLastEvent())
-            || !isFromCurrentStandbyPeriod(session))) {
+            || !wasUsedSinceBecomingStandby(session))) {
       return;
     }
     HttpSession sent = link.sessionsSentSinceLastDump().get(session.key());
     HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
-    if (replicatedForm == null || (dumping && hasSameBackendAndIsNoNewerThan(session, sent))) {
+    if (replicatedForm == null
+        || (duringSessionDump && hasSameBackendAndIsNoNewerThan(session, sent))) {
       return;
     }
     if (mirrored.versionBeforeLastEvent() == null && sent == null) {
@@ -77,12 +78,14 @@ final class StandbySessionPublisher {
    * Records that Pound deleted a session, and whether the session had expired. Pound deletes an
    * unexpired session when the backend fails or an operator removes the session.
    */
-  void onSessionDeleted(HttpSession last) {
-    if (!link.farm().isExpired(last, link.config().clock())) {
+  void onSessionDeleted(HttpSession lastKnownSession) {
+    if (!link.farm().isExpired(lastKnownSession, link.config().clock())) {
       long nowMs = link.config().clock().clusterMillis();
-      keyScheme.toReplicatedKey(last.key()).ifPresent(key -> created.onDeleted(key, nowMs));
+      keyScheme
+          .toReplicatedKey(lastKnownSession.key())
+          .ifPresent(key -> created.onDeleted(key, nowMs));
     } else {
-      keyScheme.toReplicatedKey(last.key()).ifPresent(created::onExpired);
+      keyScheme.toReplicatedKey(lastKnownSession.key()).ifPresent(created::onExpired);
     }
   }
 
@@ -91,9 +94,9 @@ final class StandbySessionPublisher {
    * if the session's timestamp is in the future, because such a timestamp was recorded before the
    * host's clock was set back.
    */
-  private boolean isFromCurrentStandbyPeriod(HttpSession session) {
+  private boolean wasUsedSinceBecomingStandby(HttpSession session) {
     return session.lastAccessMs() >= sinceMs
-        && link.timestampConverter().capTimestampAtNow(session).equals(session);
+        && link.timestampConverter().capLastAccessAtCurrentTime(session).equals(session);
   }
 
   private boolean shouldPublish(Mirrored mirrored) {

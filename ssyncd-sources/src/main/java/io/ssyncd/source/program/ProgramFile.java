@@ -50,7 +50,7 @@ public final class ProgramFile {
       return new Strangers()
           .ways(program).stream()
               .filter(Strangers.Way::everybody)
-              .map(way -> worldWritableMessage(program, real, way.at()))
+              .map(way -> buildWorldWritableError(program, real, way.at()))
               .findFirst();
     } catch (IOException e) {
       return Optional.of("cannot check the permissions of " + program + ": " + e);
@@ -61,9 +61,14 @@ public final class ProgramFile {
    * Builds the error message for a world-writable program or parent directory. Write access to any
    * parent directory allows replacing the program.
    */
-  private static String worldWritableMessage(Path program, Path real, Path open) {
-    return open.equals(real)
-        ? real + " is writable by every user on this host; run chmod o-w " + real
-        : program + " can be replaced by every user on this host; run chmod o-w " + open;
+  private static String buildWorldWritableError(
+      Path program, Path resolvedProgram, Path worldWritablePath) {
+    return worldWritablePath.equals(resolvedProgram)
+        ? resolvedProgram
+            + " is writable by every user on this host; run chmod o-w "
+            + resolvedProgram
+        : program
+            + " can be replaced by every user on this host; run chmod o-w "
+            + worldWritablePath;
   }
 }

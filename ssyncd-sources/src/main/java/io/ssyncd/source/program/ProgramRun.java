@@ -132,8 +132,8 @@ public final class ProgramRun {
         : "the program exited with code " + exit;
   }
 
-  private End buildResult(Result result, String text) {
-    return new End(result, text, output.lines());
+  private End buildResult(Result result, String failureReason) {
+    return new End(result, failureReason, output.lines());
   }
 
   private void kill(ChildProcess child) {

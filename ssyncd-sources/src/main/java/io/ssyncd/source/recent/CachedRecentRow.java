@@ -51,7 +51,7 @@ final class CachedRecentRow {
    * Records that this row is the kernel's copy of the replicated {@code entry}. The row's timestamp
    * is the time at which the row was written, not the time of the client's last packet.
    */
-  void markAsWrittenWithoutOriginalTimestamps(RecentEntry entry) {
+  void markAsRestoredWithWriteTimestamp(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -79,30 +79,30 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry writtenEntryIfKernelTimestampIsTooNew(JiffiesWidth width) {
-    return hasWriteTimestamp && isUnusedSinceWrite(width) ? written : null;
+  @Nullable RecentEntry restoredEntryIfRowHasWriteTimestamp(JiffiesWidth width) {
+    return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 
   /** Returns when the client was last seen, in wall-clock milliseconds. */
   long lastSeenMs(JiffiesMoment moment) {
     RecentEntry base = written;
-    return base != null && isUnusedSinceWrite(moment.width())
+    return base != null && hasNoPacketsSinceRestore(moment.width())
         ? base.lastSeenMs()
         : moment.toWallMs(row.lastSeen());
   }
 
   /** Returns whether this member wrote the cached row, and no packet has refreshed it since. */
-  boolean isUnusedSinceWrite(JiffiesWidth width) {
-    return isUnusedSinceWrite(row, width);
+  boolean hasNoPacketsSinceRestore(JiffiesWidth width) {
+    return hasNoPacketsSinceRestore(row, width);
   }
 
   /**
    * Returns whether ssyncd wrote this row and no client packet has refreshed it since.
    *
-   * @param now the row as just read from the kernel
+   * @param currentKernelRow the row as just read from the kernel
    */
-  boolean isUnusedSinceWrite(RecentRow now, JiffiesWidth width) {
-    return written != null && width.since(now.lastSeen(), writtenUntil) <= 0;
+  boolean hasNoPacketsSinceRestore(RecentRow currentKernelRow, JiffiesWidth width) {
+    return written != null && width.since(currentKernelRow.lastSeen(), writtenUntil) <= 0;
   }
 
   /**
@@ -112,30 +112,32 @@ final class CachedRecentRow {
    * xt_recent module records the time of a write as a packet time. The result has the client's
    * original packet times in their place.
    *
-   * @param now the row as just read from the kernel
+   * @param currentKernelRow the row as just read from the kernel
    */
-  RecentEntry toEntry(String table, RecentRow now, JiffiesMoment moment) {
+  RecentEntry toEntry(String table, RecentRow currentKernelRow, JiffiesMoment moment) {
     RecentEntry base = written;
     if (base == null) {
-      return toWallClockEntry(table, now, moment);
+      return toWallClockEntry(table, currentKernelRow, moment);
     }
     int own = 0;
-    while (own < now.stamps() && moment.width().since(now.stamp(own), writtenUntil) <= 0) {
+    while (own < currentKernelRow.stamps()
+        && moment.width().since(currentKernelRow.stamp(own), writtenUntil) <= 0) {
       own++;
     }
     if (own == 0) {
       written = null;
-      return toWallClockEntry(table, now, moment);
+      return toWallClockEntry(table, currentKernelRow, moment);
     }
-    int fresh = now.stamps() - own;
-    int ring = Math.max(DEFAULT_RING_SIZE, Math.max(base.stamps(), now.stamps()));
+    int fresh = currentKernelRow.stamps() - own;
+    int ring = Math.max(DEFAULT_RING_SIZE, Math.max(base.stamps(), currentKernelRow.stamps()));
     int kept = Math.max(0, Math.min(base.stamps(), ring - fresh));
     long[] stamps =
         Arrays.copyOfRange(base.stampsMs(), base.stamps() - kept, base.stamps() + fresh);
     for (int i = 0; i < fresh; i++) {
-      stamps[kept + i] = moment.toWallMs(now.stamp(own + i));
+      stamps[kept + i] = moment.toWallMs(currentKernelRow.stamp(own + i));
     }
-    return new RecentEntry(base.key(), now.ttl(), makeTimestampsAscendingAndTruncate(stamps));
+    return new RecentEntry(
+        base.key(), currentKernelRow.ttl(), clampToAscendingAndKeepNewest(stamps));
   }
 
   /**
@@ -149,10 +151,10 @@ final class CachedRecentRow {
     return new RecentEntry(
         new RecentKey(table, row.address().toBytes()),
         row.ttl(),
-        makeTimestampsAscendingAndTruncate(stamps));
+        clampToAscendingAndKeepNewest(stamps));
   }
 
-  private static long[] makeTimestampsAscendingAndTruncate(long[] stamps) {
+  private static long[] clampToAscendingAndKeepNewest(long[] stamps) {
     for (int i = 1; i < stamps.length; i++) {
       stamps[i] = Math.max(stamps[i], stamps[i - 1]);
     }

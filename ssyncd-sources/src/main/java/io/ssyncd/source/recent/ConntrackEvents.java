@@ -77,13 +77,13 @@ final class ConntrackEvents {
   /**
    * Starts conntrack, if it is enabled and installed.
    *
-   * @param onHint called on the reader thread after each read of conntrack's output
+   * @param onConntrackOutput called on the reader thread after each read of conntrack's output
    */
-  synchronized void start(Runnable onHint) {
+  synchronized void start(Runnable onConntrackOutput) {
     stop();
     Optional<Path> tool = config.findProgram();
     if (tool.isPresent()) {
-      Supervisor run = new Supervisor(tool.get(), onHint);
+      Supervisor run = new Supervisor(tool.get(), onConntrackOutput);
       current = run;
       Threads.startDaemon("conntrack-events", run);
     } else if (config.wanted() && !absenceLogged) {
@@ -164,7 +164,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean setProcessAndCheckNotStopped(ConntrackProcess started) {
+    private synchronized boolean registerProcessAndReturnShouldRun(ConntrackProcess started) {
       current = started;
       return !stopRequested;
     }
@@ -204,7 +204,7 @@ final class ConntrackEvents {
     }
 
     /** Runs conntrack until it exits, and returns a description of why it exited. */
-    private String runConntrackUntilExit(long began) throws InterruptedException {
+    private String runConntrackUntilExit(long startNanos) throws InterruptedException {
       String objection = ProgramFile.objection(tool).orElse(null);
       if (objection != null) {
         return objection;
@@ -217,29 +217,33 @@ final class ConntrackEvents {
       }
       try {
         String errorText =
-            setProcessAndCheckNotStopped(started) ? readEvents(started.process(), began) : "";
+            registerProcessAndReturnShouldRun(started)
+                ? readEvents(started.process(), startNanos)
+                : "";
         return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;
       } finally {
         started.terminate();
       }
     }
 
-    private static String describeExitWithoutOutput(Process from) throws InterruptedException {
-      return from.waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
-          ? "the program exited with code " + from.exitValue() + " and printed nothing"
+    private static String describeExitWithoutOutput(Process conntrackProcess)
+        throws InterruptedException {
+      return conntrackProcess.waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+          ? "the program exited with code " + conntrackProcess.exitValue() + " and printed nothing"
           : "the program closed its output";
     }
 
-    private String readEvents(Process from, long began) throws InterruptedException {
+    private String readEvents(Process conntrackProcess, long startNanos)
+        throws InterruptedException {
       byte[] bytes = new byte[READ_BYTES];
       int last = 0;
-      try (InputStream output = from.getInputStream()) {
+      try (InputStream output = conntrackProcess.getInputStream()) {
         int count;
         while ((count = output.read(bytes)) > 0) {
           last = count;
           hints.incrementAndGet();
           receivedEvent = true;
-          if (System.nanoTime() - began > STARTUP_PERIOD_NANOS) {
+          if (System.nanoTime() - startNanos > STARTUP_PERIOD_NANOS) {
             health.clear(CODE);
           }
           onHint.run();
@@ -254,12 +258,12 @@ final class ConntrackEvents {
       return lastOutputLine(bytes, last);
     }
 
-    private void reportFailure(String end) {
+    private void reportFailure(String exitReason) {
       String text =
           tool
               + " is not running, so new clients are detected only by the periodic scan of the"
               + " xt_recent tables: "
-              + end;
+              + exitReason;
       if (!text.equals(failure)) {
         failure = text;
         log.warn(text);

@@ -221,9 +221,9 @@ public final class JiffiesClock {
       JiffiesReader.Reading next = reader.read();
       result.addReading(next);
       if (i < READINGS / 2) {
-        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateFirstJiffyStartNanos(next));
+        beginOfFirstHalf = Math.min(beginOfFirstHalf, result.estimateNanoTimeAtBaseJiffies(next));
       } else {
-        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateFirstJiffyStartNanos(next));
+        beginOfSecondHalf = Math.min(beginOfSecondHalf, result.estimateNanoTimeAtBaseJiffies(next));
       }
       if (i > 0 && next.jiffies() != last.jiffies()) {
         // A new tick started between the previous reading of the jiffies counter and this one. The
@@ -283,7 +283,7 @@ public final class JiffiesClock {
     void addReading(JiffiesReader.Reading reading) {
       observed = reading.jiffies();
       observedNanos = System.nanoTime();
-      long begin = estimateFirstJiffyStartNanos(reading);
+      long begin = estimateNanoTimeAtBaseJiffies(reading);
       if (begin - baseNanos < 0) {
         baseNanos = begin;
       }
@@ -294,7 +294,7 @@ public final class JiffiesClock {
      * baseJiffies}, its value at the start of the calibration. The estimate can be too late but
      * never too early.
      */
-    private long estimateFirstJiffyStartNanos(JiffiesReader.Reading reading) {
+    private long estimateNanoTimeAtBaseJiffies(JiffiesReader.Reading reading) {
       return reading.nanos() - width.since(reading.jiffies(), baseJiffies) * tick;
     }
 
@@ -307,7 +307,7 @@ public final class JiffiesClock {
         // reading also looks late if this thread is descheduled during the read.
         for (int i = 0; i < CONFIRM_READINGS; i++) {
           JiffiesReader.Reading reading = reader.read();
-          long late = estimateFirstJiffyStartNanos(reading) - baseNanos;
+          long late = estimateNanoTimeAtBaseJiffies(reading) - baseNanos;
           addReading(reading);
           if (late <= tick + MAX_LAG_NANOS) {
             inTimeNanos = observedNanos;

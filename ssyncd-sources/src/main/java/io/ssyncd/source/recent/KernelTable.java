@@ -90,7 +90,7 @@ public final class KernelTable {
    * @return the addresses of the rows that had already disappeared from the table before its
    *     destruction
    */
-  List<RecentAddress> clearCacheAndReturnMissingAddresses() {
+  List<RecentAddress> clearCacheAndReturnDeletedRowAddresses() {
     List<RecentAddress> before = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
       if (known.missedScans > 0) {
@@ -165,7 +165,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markAsWrittenWithoutOriginalTimestamps(entry);
+    known.markAsRestoredWithWriteTimestamp(entry);
     rows.put(row.address(), known);
   }
 
@@ -180,7 +180,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.writtenEntryIfKernelTimestampIsTooNew(width);
+      RecentEntry entry = known.restoredEntryIfRowHasWriteTimestamp(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -241,12 +241,12 @@ public final class KernelTable {
    */
   public boolean isOwn(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());
-    return known != null && known.isUnusedSinceWrite(row, width);
+    return known != null && known.hasNoPacketsSinceRestore(row, width);
   }
 
   /** Returns whether this daemon process wrote the row, and no packet has changed the row since. */
   public boolean isUntouched(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());
-    return known != null && known.isUnusedSinceWrite(row, width) && known.row.equals(row);
+    return known != null && known.hasNoPacketsSinceRestore(row, width) && known.row.equals(row);
   }
 }

@@ -230,7 +230,7 @@ public final class KernelTables {
    * Allows one log message per minute, because a malformed row stays in its table and is read many
    * times per second.
    */
-  boolean tryAcquireLogPermit(long now) {
+  boolean tryAcquireMalformedRowLogPermit(long now) {
     long last = lastLoggedNanos.get();
     return now - last >= LOG_INTERVAL_NANOS && lastLoggedNanos.compareAndSet(last, now);
   }
@@ -250,7 +250,7 @@ public final class KernelTables {
 
     @Override
     public void malformed(MalformedRow row) {
-      if (malformed++ == 0 && tryAcquireLogPermit(System.nanoTime())) {
+      if (malformed++ == 0 && tryAcquireMalformedRowLogPermit(System.nanoTime())) {
         log.warn("Skipping an xt_recent entry that cannot be parsed: {}", row);
       }
       handler.malformed(row);

@@ -66,11 +66,11 @@ final class MissingConntrackEventsCheck {
     }
   }
 
-  private void warnAboutMissingEvents(String why) {
+  private void warnAboutMissingEvents(String reason) {
     String text =
         "conntrack reports no new flows, so new clients are detected only by the periodic scan of"
             + " the xt_recent tables. Likely cause: "
-            + why
+            + reason
             + ".";
     if (health.warn(CODE, "", text)) {
       log.warn(text);

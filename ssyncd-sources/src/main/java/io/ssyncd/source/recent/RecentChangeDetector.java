@@ -38,12 +38,12 @@ final class RecentChangeDetector {
    * Publishes the deletion of rows that were already missing from an xt_recent table before the
    * kernel destroyed that table.
    *
-   * @param before the addresses of those rows. It must not include rows that vanished only through
-   *     the table's destruction, because ssyncd restores those.
+   * @param addressesDeletedBeforeDestruction the addresses of those rows. It must not include rows
+   *     that vanished only through the table's destruction, because ssyncd restores those.
    */
-  static void publishDeletionsForDestroyedTable(
-      KernelTable table, List<RecentAddress> before, Reporter reporter) {
-    for (RecentAddress address : before) {
+  static void publishDeletionsBeforeTableDestruction(
+      KernelTable table, List<RecentAddress> addressesDeletedBeforeDestruction, Reporter reporter) {
+    for (RecentAddress address : addressesDeletedBeforeDestruction) {
       if (!reporter.delete(new RecentKey(table.name(), address.toBytes()))) {
         return;
       }
@@ -51,7 +51,7 @@ final class RecentChangeDetector {
   }
 
   /** Returns whether the jiffies clock was read successfully while this scan was processed. */
-  boolean usedJiffiesClock() {
+  boolean wasJiffiesClockRead() {
     return moment != null;
   }
 
@@ -63,14 +63,14 @@ final class RecentChangeDetector {
   /**
    * Publishes the rows that are newer in the kernel than in the replicated state.
    *
-   * @param first whether this is the table's first scan since polling started. The first scan also
-   *     publishes the deletion of rows that have left the kernel since this member, as leader,
+   * @param isFirstScan whether this is the table's first scan since polling started. The first scan
+   *     also publishes the deletion of rows that have left the kernel since this member, as leader,
    *     wrote the table.
    * @return whether any change was found
    * @throws IOException if timestamps cannot be converted; the remaining rows are then not
    *     processed
    */
-  boolean publishDifferencesFromReplicatedState(boolean first)
+  boolean publishDifferencesFromReplicatedState(boolean isFirstScan)
       throws IOException, InterruptedException {
     boolean changed = false;
     List<CachedRecentRow> absent = scan.isComplete() ? scan.missingRows() : List.of();
@@ -85,11 +85,11 @@ final class RecentChangeDetector {
       if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
         // The row's IP TTL is 0, so the row was not created by a packet. An operator, or this
         // daemon before a restart, wrote it through /proc.
-        cacheRow(row).markAsWrittenWithoutOriginalTimestamps(entry);
+        cacheRow(row).markAsRestoredWithWriteTimestamp(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);
-      if (first && replicatedRecord == null && isLeftoverOfDeletedEntry(entry)) {
+      if (isFirstScan && replicatedRecord == null && wasDeletedByClusterAfterLastPacket(entry)) {
         cacheRow(row);
         continue;
       }
@@ -103,7 +103,7 @@ final class RecentChangeDetector {
       cacheRow(row);
       changed = true;
     }
-    if (first) {
+    if (isFirstScan) {
       changed |= reconcileMissingRowsAtFirstScan(absent);
     }
     return changed;
@@ -113,7 +113,7 @@ final class RecentChangeDetector {
    * Returns whether the cluster deleted this entry after the client's last packet. Such an entry is
    * a stale row in the local kernel, left from a time when another member was leader.
    */
-  private boolean isLeftoverOfDeletedEntry(RecentEntry entry)
+  private boolean wasDeletedByClusterAfterLastPacket(RecentEntry entry)
       throws IOException, InterruptedException {
     long droppedMs =
         Math.max(
@@ -211,11 +211,11 @@ final class RecentChangeDetector {
     return changed;
   }
 
-  private RecentEntry toEntry(@Nullable CachedRecentRow known, RecentRow row)
+  private RecentEntry toEntry(@Nullable CachedRecentRow cachedRow, RecentRow row)
       throws IOException, InterruptedException {
-    return known == null
+    return cachedRow == null
         ? CachedRecentRow.toWallClockEntry(table.name(), row, readJiffiesClockOnce())
-        : known.toEntry(table.name(), row, readJiffiesClockOnce());
+        : cachedRow.toEntry(table.name(), row, readJiffiesClockOnce());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {

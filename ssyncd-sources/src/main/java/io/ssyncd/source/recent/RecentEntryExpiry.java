@@ -48,13 +48,13 @@ final class RecentEntryExpiry {
     }
   }
 
-  private void deleteExpiredEntriesAbsentFromKernel(KernelTable table, Duration persistence) {
+  private void deleteExpiredEntriesAbsentFromKernel(KernelTable table, Duration entryLifetime) {
     if (!table.lock().tryLock()) {
       // Another thread is writing the table, so its expired entries are left for the next run.
       return;
     }
     try {
-      long until = tables.overUntil(persistence.plus(GRACE));
+      long until = tables.overUntil(entryLifetime.plus(GRACE));
       for (SessionRecord replicatedRecord : reporter.table().records(Scope.table(table.name()))) {
         if (replicatedRecord instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
           RecentKey key = entry.key();

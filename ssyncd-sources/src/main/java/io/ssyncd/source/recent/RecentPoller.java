@@ -98,7 +98,7 @@ final class RecentPoller implements Runnable {
   }
 
   /** Requests a full comparison of all tables with the replicated state. */
-  void resync() {
+  void requestFullResync() {
     resyncWanted = true;
     wake.release();
   }
@@ -115,7 +115,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace mostExpensiveTableStats() {
+  PollSchedule.Pace scanStatsOfSlowestTable() {
     return latestScanStats;
   }
 
@@ -194,7 +194,7 @@ final class RecentPoller implements Runnable {
     for (String name : List.copyOf(tableTracker.existingTables())) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
-        scanTable(tables.table(name), () -> scanOtherSmallTables(name));
+        scanTable(tables.table(name), () -> scanDueSmallTablesExcept(name));
       }
     }
     if (earlyScanRequestedDuringScan) {
@@ -208,7 +208,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.getAndClearTableReappearedFlag();
+    writeBackWanted |= tableTracker.getAndClearTableRestoreNeeded();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -233,7 +233,7 @@ final class RecentPoller implements Runnable {
    * Scans the small tables that are due, between two chunks of another table's scan. A table with
    * 100,000 rows takes seconds to read, and must not delay the others.
    */
-  private void scanOtherSmallTables(String currentTable) {
+  private void scanDueSmallTablesExcept(String currentTable) {
     long now = System.nanoTime();
     if (now - lastNestedScanNanos < PollSchedule.SHORTEST_NANOS) {
       return;
@@ -314,16 +314,17 @@ final class RecentPoller implements Runnable {
     }
   }
 
-  private boolean publishChanges(KernelTable table, RecentTableScan reading, boolean compare)
+  private boolean publishChanges(
+      KernelTable table, RecentTableScan completedScan, boolean compareWithReplicatedState)
       throws InterruptedException {
     RecentChangeDetector changes =
-        new RecentChangeDetector(table, reading, tables.clock(), reporter);
+        new RecentChangeDetector(table, completedScan, tables.clock(), reporter);
     try {
       boolean changed;
       if (reporter.isStandby()) {
         changed = changes.publishStandbyChanges();
         scannedTables.add(table.name());
-      } else if (compare) {
+      } else if (compareWithReplicatedState) {
         changed =
             changes.publishDifferencesFromReplicatedState(!scannedTables.contains(table.name()));
         scannedTables.add(table.name());
@@ -332,7 +333,7 @@ final class RecentPoller implements Runnable {
         changed = changes.publishChangesSinceLastScan();
       }
       newClients += changes.newClientCount();
-      if (changes.usedJiffiesClock()) {
+      if (changes.wasJiffiesClockRead()) {
         health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
       }
       return changed;
@@ -350,8 +351,8 @@ final class RecentPoller implements Runnable {
    */
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
-    List<RecentAddress> before = table.clearCacheAndReturnMissingAddresses();
-    RecentChangeDetector.publishDeletionsForDestroyedTable(table, before, reporter);
+    List<RecentAddress> before = table.clearCacheAndReturnDeletedRowAddresses();
+    RecentChangeDetector.publishDeletionsBeforeTableDestruction(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

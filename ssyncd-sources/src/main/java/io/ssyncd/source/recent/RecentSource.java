@@ -55,7 +55,8 @@ public final class RecentSource implements SessionSource {
 
   @Override
   public synchronized void start(Intake intake) {
-    startPoller(new RecentPoller(tables, intake, health, writeBack, conntrackCheck), Mode.INGEST);
+    startPoller(
+        new RecentPoller(tables, intake, health, writeBack, conntrackCheck), PollingMode.INGEST);
   }
 
   @Override
@@ -73,15 +74,15 @@ public final class RecentSource implements SessionSource {
     Intake packets = new StandbyAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
-        Mode.STANDBY);
+        PollingMode.STANDBY);
   }
 
-  private void startPoller(RecentPoller started, Mode mode) {
+  private void startPoller(RecentPoller newPoller, PollingMode mode) {
     stop();
-    standby = mode == Mode.STANDBY;
-    poller = started;
-    Threads.startDaemon("recent-source", started);
-    newFlows.start(started::requestEarlyScan);
+    standby = mode == PollingMode.STANDBY;
+    poller = newPoller;
+    Threads.startDaemon("recent-source", newPoller);
+    newFlows.start(newPoller::requestEarlyScan);
   }
 
   @Override
@@ -98,7 +99,7 @@ public final class RecentSource implements SessionSource {
   public synchronized void resync() {
     RecentPoller current = poller;
     if (current != null) {
-      current.resync();
+      current.requestFullResync();
     }
   }
 
@@ -155,7 +156,7 @@ public final class RecentSource implements SessionSource {
             newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.mostExpensiveTableStats();
+        current == null ? PollSchedule.Pace.NONE : current.scanStatsOfSlowestTable();
     all.add(
         Figure.counter(
             "recent_looks",
@@ -199,7 +200,7 @@ public final class RecentSource implements SessionSource {
     }
   }
 
-  private enum Mode {
+  private enum PollingMode {
     INGEST,
     STANDBY
   }

@@ -177,10 +177,11 @@ public final class RecentTableParser {
       return "expected oldest_pkt: with a value from 0 to 65536";
     }
     int index = (int) cursor.value;
-    return parseTimestamps(index, lastSeen);
+    return parseTimestampsOrDescribeError(index, lastSeen);
   }
 
-  private @org.jspecify.annotations.Nullable String parseTimestamps(int index, long lastSeen) {
+  private @org.jspecify.annotations.Nullable String parseTimestampsOrDescribeError(
+      int nextRingSlot, long lastSeen) {
     byte[] separator = SPACE;
     do {
       if (!cursor.consumeLiteral(separator) || !cursor.parseNumber()) {
@@ -191,10 +192,14 @@ public final class RecentTableParser {
       }
       separator = COMMA;
     } while (!cursor.isAtEnd());
-    if (index > row.stamps()) {
-      return "oldest_pkt is " + index + ", but the entry has only " + row.stamps() + " timestamps";
+    if (nextRingSlot > row.stamps()) {
+      return "oldest_pkt is "
+          + nextRingSlot
+          + ", but the entry has only "
+          + row.stamps()
+          + " timestamps";
     }
-    row.sortTimestamps(index, lastSeen);
+    row.sortTimestamps(nextRingSlot, lastSeen);
     return null;
   }
 

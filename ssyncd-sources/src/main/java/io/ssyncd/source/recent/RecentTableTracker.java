@@ -79,7 +79,7 @@ final class RecentTableTracker {
    * Returns whether an xt_recent table has appeared in the kernel since the previous call and needs
    * its replicated entries restored. Clears that indication.
    */
-  boolean getAndClearTableReappearedFlag() {
+  boolean getAndClearTableRestoreNeeded() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;
@@ -93,7 +93,7 @@ final class RecentTableTracker {
       return names;
     } catch (IOException e) {
       health.connected(false);
-      if (areAllTablesStoredElsewhere()) {
+      if (areAllTablesStoredOutsideXtRecent()) {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
@@ -110,7 +110,7 @@ final class RecentTableTracker {
    * Returns whether this host stores the entries of all replicated xt_recent tables elsewhere, such
    * as in nftables maps.
    */
-  private boolean areAllTablesStoredElsewhere() {
+  private boolean areAllTablesStoredOutsideXtRecent() {
     List<String> held =
         reporter.table().counts().keySet().stream()
             .filter(scope -> scope.kind() == Kind.RECENT)
@@ -127,8 +127,8 @@ final class RecentTableTracker {
       table.lock().lock();
       try {
         int rows = table.knownRows();
-        List<RecentAddress> before = table.clearCacheAndReturnMissingAddresses();
-        RecentChangeDetector.publishDeletionsForDestroyedTable(table, before, reporter);
+        List<RecentAddress> before = table.clearCacheAndReturnDeletedRowAddresses();
+        RecentChangeDetector.publishDeletionsBeforeTableDestruction(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

@@ -30,12 +30,12 @@ final class RowCursor {
   }
 
   /** Advances past the given bytes if they come next, and returns whether they did. */
-  boolean consumeLiteral(byte[] word) {
-    if (end - position < word.length
-        || !Arrays.equals(bytes, position, position + word.length, word, 0, word.length)) {
+  boolean consumeLiteral(byte[] literal) {
+    if (end - position < literal.length
+        || !Arrays.equals(bytes, position, position + literal.length, literal, 0, literal.length)) {
       return false;
     }
-    position += word.length;
+    position += literal.length;
     return true;
   }
 
@@ -70,10 +70,10 @@ final class RowCursor {
     return v6 ? parseIpv6(space) : parseIpv4(space);
   }
 
-  private @Nullable RecentAddress parseIpv4(int to) {
+  private @Nullable RecentAddress parseIpv4(int endOffset) {
     long address = 0;
     for (int part = 0; part < 4; part++) {
-      if (part > 0 && !consumeDot(to)) {
+      if (part > 0 && !consumeDot(endOffset)) {
         return null;
       }
       int start = position;
@@ -82,19 +82,19 @@ final class RowCursor {
       }
       address = address << 8 | value;
     }
-    return position == to ? RecentAddress.ipv4(address) : null;
+    return position == endOffset ? RecentAddress.ipv4(address) : null;
   }
 
-  private boolean consumeDot(int to) {
-    return position < to && bytes[position++] == '.';
+  private boolean consumeDot(int endOffset) {
+    return position < endOffset && bytes[position++] == '.';
   }
 
   /**
    * Parses eight groups of four hexadecimal digits. The kernel's %pI6 format never compresses an
    * address.
    */
-  private @Nullable RecentAddress parseIpv6(int to) {
-    if (to - position != RecentAddress.MAX_TEXT_BYTES) {
+  private @Nullable RecentAddress parseIpv6(int endOffset) {
+    if (endOffset - position != RecentAddress.MAX_TEXT_BYTES) {
       return null;
     }
     long high = 0;

@@ -91,14 +91,14 @@ public final class RowView {
    * <p>The kernel keeps the timestamps in a ring buffer. When a buffer of the maximum size has just
    * wrapped around, the kernel prints the newest timestamp only in the {@code last_seen} field.
    *
-   * @param index the ring buffer slot that the kernel writes next
+   * @param nextRingSlot the ring buffer slot that the kernel writes next
    * @param lastSeen the row's {@code last_seen} field
    */
-  void sortTimestamps(int index, long lastSeen) {
+  void sortTimestamps(int nextRingSlot, long lastSeen) {
     if (stamps.length <= ring.length) {
       stamps = new long[ring.length + 1];
     }
-    int start = index < count ? index : 0;
+    int start = nextRingSlot < count ? nextRingSlot : 0;
     System.arraycopy(ring, start, stamps, 0, count - start);
     System.arraycopy(ring, 0, stamps, count - start, start);
     insertionSortTimestamps();

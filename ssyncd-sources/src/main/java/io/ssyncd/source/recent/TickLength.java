@@ -43,7 +43,7 @@ final class TickLength {
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();
     }
-    return tickNanosForMatchingKernelHz((reading.jiffies() - (1L << 32)) / seconds, 0);
+    return tickNanosForSupportedRate((reading.jiffies() - (1L << 32)) / seconds, 0);
   }
 
   /**
@@ -57,7 +57,7 @@ final class TickLength {
       throws IOException {
     double seconds = (second.nanos() - first.nanos()) / 1e9;
     double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
-    return tickNanosForMatchingKernelHz(measured, 1.5 / seconds)
+    return tickNanosForSupportedRate(measured, 1.5 / seconds)
         .orElseThrow(
             () ->
                 new IOException(
@@ -66,9 +66,10 @@ final class TickLength {
                         + " Hz, which is not a known kernel tick rate"));
   }
 
-  private static OptionalLong tickNanosForMatchingKernelHz(double measured, double slack) {
+  private static OptionalLong tickNanosForSupportedRate(
+      double measuredHz, double extraToleranceHz) {
     for (int hz : HZ) {
-      if (Math.abs(measured - hz) <= slack + hz * TOLERANCE) {
+      if (Math.abs(measuredHz - hz) <= extraToleranceHz + hz * TOLERANCE) {
         return OptionalLong.of(1_000_000_000L / hz);
       }
     }

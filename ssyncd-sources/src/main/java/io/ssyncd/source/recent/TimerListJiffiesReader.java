@@ -63,7 +63,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
   }
 
   /** Parses timer_list text from the start of the channel. */
-  Reading read(ReadableByteChannel list) throws IOException {
+  Reading read(ReadableByteChannel timerListChannel) throws IOException {
     now = null;
     cpuSectionSeen = false;
     jiffies = null;
@@ -71,7 +71,7 @@ final class TimerListJiffiesReader implements JiffiesReader {
     long total = 0;
     long after = 0;
     buffer.clear().limit(FIRST_BYTES);
-    while (jiffies == null && total < MAX_BYTES && list.read(buffer) > 0) {
+    while (jiffies == null && total < MAX_BYTES && timerListChannel.read(buffer) > 0) {
       // Record the time of this read before parsing the data, because parsing is slow on an
       // emulated CPU and would make the recorded time too late.
       long read = System.nanoTime();

@@ -263,9 +263,9 @@ class NftMapTrackerTest {
   @Test
   void replicatesReaddedElementWhenItsDeletionIsStillUncommitted() {
     poll(ONE, LIFE);
-    intake.setFull(true);
+    intake.setQueueFull(true);
     pollWithoutTheElement();
-    intake.setFull(false);
+    intake.setQueueFull(false);
     assertThat(intake.table().get(key())).isNotNull();
 
     assertThat(poll(TWO, LIFE - 30_000)).hasSize(1);
@@ -310,10 +310,10 @@ class NftMapTrackerTest {
   @Test
   void resyncFindsDroppedChanges() {
     poll(ONE, LIFE);
-    intake.setFull(true);
+    intake.setQueueFull(true);
     steadyMs += 60_000;
     boolean unused = map.onElementSeen(element(TWO, LIFE), 0);
-    intake.setFull(false);
+    intake.setQueueFull(false);
     map.requestResync();
 
     assertThat(poll(TWO, LIFE)).hasSize(1);

@@ -242,11 +242,11 @@ class NftSourceTest {
   void resyncReportsDroppedChanges() {
     startWith(3);
     long before = source.status().events();
-    intake.setFull(true);
+    intake.setQueueFull(true);
     kernel.remove(MAP, client(0));
     addClient(3);
     await().until(() -> source.status().events() > before);
-    intake.setFull(false);
+    intake.setQueueFull(false);
     source.resync();
 
     await().until(() -> intake.table().get(key(3)) != null && intake.table().get(key(0)) == null);

@@ -108,7 +108,7 @@ class LegacyFrameImporterTest {
   void sessionsAreStoredByLabelOnceAllMembersSupportLabels() throws Exception {
     config = farm(2, 1);
     receiveSession(0, "before", T0);
-    cluster.enableStableSessionIds();
+    cluster.enableStableServiceAndBackendIds();
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     receiveSession(1, "unknown", T0);
@@ -277,7 +277,7 @@ class LegacyFrameImporterTest {
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
     assertThat(cluster.table().count(Kind.RECENT)).isZero();
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     assertThat(age(1)).isZero();
     assertThat(age(2)).isEqualTo(10_000);
     assertThat(importer.clockEstimates().anchored()).isFalse();
@@ -286,13 +286,13 @@ class LegacyFrameImporterTest {
     advanceTime(Duration.ofSeconds(5));
     importer.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 45 * HZ), true);
     assertThat(age(3)).isZero();
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     assertThat(age(1)).isEqualTo(45_000);
     assertThat(age(2)).isEqualTo(55_000);
     assertThat(importer.clockEstimates().anchored()).isTrue();
     assertThat(recent().added()).isEqualTo(3);
     assertThat(recent().frames()).isEqualTo(3);
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     assertThat(cluster.offeredMutations()).hasSize(5);
   }
 
@@ -330,7 +330,7 @@ class LegacyFrameImporterTest {
     for (int i = 1; i <= 4; i++) {
       importer.onFrame(new PairFrame.EntryGone(client(i)), true);
     }
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     advanceTime(Duration.ofSeconds(61));
     assertThat(cluster.table().count(Kind.RECENT)).isEqualTo(4);
     assertThat(recent().kept()).isEqualTo(4);
@@ -389,7 +389,7 @@ class LegacyFrameImporterTest {
     importer.onFrame(new PairFrame.Entry(client(3), 64, 1, counter + 5 * HZ), true);
     advanceTime(Duration.ofSeconds(1));
     importer.onFrame(new PairFrame.Entry(client(4), 64, 1, counter + year), true);
-    importer.flushRecentEntries();
+    importer.replicatePendingXtRecentEntries();
     assertThat(age(1)).isEqualTo(6_000);
     assertThat(age(3)).isEqualTo(1_000);
     assertThat(cluster.table().get(client(4))).isNull();

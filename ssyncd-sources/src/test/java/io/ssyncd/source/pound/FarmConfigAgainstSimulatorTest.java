@@ -78,7 +78,7 @@ class FarmConfigAgainstSimulatorTest {
   private static void assertAgreement(
       FarmConfig config, int l, int s, int b, Farm.Backend backend) {
     HttpKey key = new HttpKey("f1", l, s, Bytes.utf8("k"));
-    HttpSession session = new HttpSession(key, b, Bytes.utf8(backend.content()), 1000);
+    HttpSession session = new HttpSession(key, b, Bytes.utf8(backend.address()), 1000);
 
     Optional<Reason> expected =
         config.ttl(key).isEmpty()

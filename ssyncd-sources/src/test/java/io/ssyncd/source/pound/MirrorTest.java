@@ -27,7 +27,7 @@ class MirrorTest {
     assertThat(mirror.get(session(0, "a").key(), dump(2))).isNull();
     assertThat(mirror.get(session(0, "b").key(), dump(2))).isNotNull();
     assertThat(mirror.size(dump(2))).isEqualTo(1);
-    assertThat(mirror.removeIfNotSeenSince(2, session -> true))
+    assertThat(mirror.removeIfNotReportedSinceDump(2, session -> true))
         .extracting(Mirrored::session)
         .containsExactly(session(0, "a"));
     assertThat(mirror.size()).isEqualTo(1);
@@ -37,7 +37,7 @@ class MirrorTest {
   @Test
   void keepsSessionMissingFromDumpIfRemovalFilterRejectsIt() {
     mirror.put(session(0, "a"), 1);
-    assertThat(mirror.removeIfNotSeenSince(2, session -> false)).isEmpty();
+    assertThat(mirror.removeIfNotReportedSinceDump(2, session -> false)).isEmpty();
     assertThat(mirror.size()).isEqualTo(1);
   }
 

@@ -151,9 +151,11 @@ class RecentSourceTest extends RecentSourceFixture {
     KernelTables quiet = new KernelTables(RecentConfig.defaults(), new FakeRecentTableFiles());
     long now = System.nanoTime();
 
-    assertThat(quiet.tryAcquireLogPermit(now)).isTrue();
-    assertThat(quiet.tryAcquireLogPermit(now + Duration.ofSeconds(59).toNanos())).isFalse();
-    assertThat(quiet.tryAcquireLogPermit(now + Duration.ofSeconds(60).toNanos())).isTrue();
+    assertThat(quiet.tryAcquireMalformedRowLogPermit(now)).isTrue();
+    assertThat(quiet.tryAcquireMalformedRowLogPermit(now + Duration.ofSeconds(59).toNanos()))
+        .isFalse();
+    assertThat(quiet.tryAcquireMalformedRowLogPermit(now + Duration.ofSeconds(60).toNanos()))
+        .isTrue();
   }
 
   @Test
@@ -214,14 +216,14 @@ class RecentSourceTest extends RecentSourceFixture {
   @Test
   void resyncRecoversChangesDroppedByAFullIngestQueue() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
-    intake.setFull(true);
+    intake.setQueueFull(true);
     files.set(
         "T",
         ParsedRecentRows.formatRow(A, 64, then, then + 9),
         ParsedRecentRows.formatRow(C, 64, then));
     long events = source.status().events();
     await().until(() -> source.status().events() > events);
-    intake.setFull(false);
+    intake.setQueueFull(false);
     source.resync();
 
     await()

@@ -40,9 +40,9 @@ final class BalancerDaemon {
    * Writes the configuration file for the daemon's next start. Settings that the file omits keep
    * their defaults.
    *
-   * @param overrides additional settings for the {@code ssyncd} section
+   * @param configOverrides additional settings for the {@code ssyncd} section
    */
-  void configure(String overrides) throws IOException {
+  void configure(String configOverrides) throws IOException {
     Files.writeString(
         config(),
         """
@@ -79,7 +79,7 @@ final class BalancerDaemon {
             .replace("TTL", Integer.toString(MishapFarms.TTL_SECONDS))
             .replace("VIP", MishapFarms.VIP)
             .replace("GATE", setup.gate().toString())
-            .replace("OVERRIDES", overrides)
+            .replace("OVERRIDES", configOverrides)
             .replace("KEYS", setup.certificateDirectory().toString())
             .replace("HOME", directory.toString()));
   }

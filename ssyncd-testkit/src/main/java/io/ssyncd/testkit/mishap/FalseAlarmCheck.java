@@ -69,7 +69,9 @@ final class FalseAlarmCheck {
     round.addNote(
         "established clients moved: "
             + MishapClientTraffic.formatBackendChangeCounts(
-                testbed.traffic().findBackendChanges(MishapClientTraffic.BackendChange::regular)));
+                testbed
+                    .traffic()
+                    .findBackendChanges(MishapClientTraffic.BackendChange::longLivedClient)));
     if (alarms > 0) {
       round.fail("%d of %d polls did not exit 0: %s.".formatted(alarms, polls, causes));
     }

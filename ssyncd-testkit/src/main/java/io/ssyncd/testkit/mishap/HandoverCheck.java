@@ -105,15 +105,16 @@ final class HandoverCheck {
   private void checkClientsKeptTheirBackends(MishapTestbed testbed, Round round) {
     MishapClientTraffic traffic = testbed.traffic();
     List<MishapClientTraffic.BackendChange> established =
-        traffic.findBackendChanges(MishapClientTraffic.BackendChange::regular);
+        traffic.findBackendChanges(MishapClientTraffic.BackendChange::longLivedClient);
     Map<Boolean, List<MishapClientTraffic.BackendChange>> near =
-        traffic.findBackendChanges(move -> !move.regular()).stream()
+        traffic.findBackendChanges(move -> !move.longLivedClient()).stream()
             .collect(
                 Collectors.partitioningBy(
                     move ->
                         testbed
                             .vipMonitor()
-                            .hasVipMovedNearTime(move.assignedAt(), NEAR_VIP_MOVE)));
+                            .hasVipMovedNearTime(
+                                move.previousBackendAssignedNanos(), NEAR_VIP_MOVE)));
     List<MishapClientTraffic.BackendChange> excused = near.getOrDefault(true, List.of());
     List<MishapClientTraffic.BackendChange> others = near.getOrDefault(false, List.of());
     establishedMoved += established.size();
@@ -139,7 +140,10 @@ final class HandoverCheck {
               .formatted(
                   MishapClientTraffic.formatBackendChangeCounts(others),
                   others.stream()
-                      .map(move -> Duration.ofNanos(move.assignedAt() - round.startNanos()))
+                      .map(
+                          move ->
+                              Duration.ofNanos(
+                                  move.previousBackendAssignedNanos() - round.startNanos()))
                       .sorted()
                       .map(Wait::formatSeconds)
                       .distinct()

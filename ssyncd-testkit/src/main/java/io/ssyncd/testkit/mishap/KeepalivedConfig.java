@@ -24,26 +24,30 @@ final class KeepalivedConfig {
   /**
    * Installs the example's check scripts and returns the text of keepalived.conf.
    *
-   * @param number the balancer's number, from 1; lb1 has the highest priority
-   * @param home the balancer's directory; {@code run} and {@code keepalived} in it replace
-   *     /run/ssyncd and /etc/keepalived
-   * @param process the process name that replaces {@code ssyncd}
+   * @param balancerNumber the balancer's number, from 1; lb1 has the highest priority
+   * @param balancerDirectory the balancer's directory; {@code run} and {@code keepalived} in it
+   *     replace /run/ssyncd and /etc/keepalived
+   * @param daemonProcessName the process name that replaces {@code ssyncd}
    */
   static String installScriptsAndBuildConfig(
-      Distribution distribution, PromotionGateMode gate, int number, Path home, String process)
+      Distribution distribution,
+      PromotionGateMode gate,
+      int balancerNumber,
+      Path balancerDirectory,
+      String daemonProcessName)
       throws IOException {
     Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
     String text = new KeepalivedExample(Files.readString(example)).text();
     text = text.replaceAll("(?m)^ *#.*\n", "");
-    text = replaceRequiredMatch(text, "router_id lb1", "router_id lb" + number);
+    text = replaceRequiredMatch(text, "router_id lb1", "router_id lb" + balancerNumber);
     text =
         replaceRequiredMatch(
             text,
             " priority \\d+\n",
-            " priority " + (KeepalivedExample.EXAMPLE_PRIORITY + 1 - number) + "\n");
+            " priority " + (KeepalivedExample.EXAMPLE_PRIORITY + 1 - balancerNumber) + "\n");
     text = replaceRequiredMatch(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
-    text = replaceRequiredMatch(text, "/run/ssyncd/", home.resolve("run") + "/");
-    Path scripts = Files.createDirectories(home.resolve("keepalived"));
+    text = replaceRequiredMatch(text, "/run/ssyncd/", balancerDirectory.resolve("run") + "/");
+    Path scripts = Files.createDirectories(balancerDirectory.resolve("keepalived"));
     for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
       Path copy =
           Files.copy(example.resolveSibling(script.group(1)), scripts.resolve(script.group(1)));
@@ -55,7 +59,7 @@ final class KeepalivedConfig {
     return replaceRequiredMatch(
         text,
         "process ssyncd\n *weight -?\\d+",
-        "process " + process + "\n    weight " + (strict ? 0 : -150));
+        "process " + daemonProcessName + "\n    weight " + (strict ? 0 : -150));
   }
 
   private static String replaceRequiredMatch(String text, String regex, String replacement)

@@ -99,9 +99,9 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void flushNft(Mishap.Target target, String object)
+  private static void flushNft(Mishap.Target target, String nftObject)
       throws IOException, InterruptedException {
-    target.runShell("if nft list tables | grep -q shop; then nft flush " + object + "; fi");
+    target.runShell("if nft list tables | grep -q shop; then nft flush " + nftObject + "; fi");
   }
 
   private static List<Mishap> createPoundFaults() {
@@ -213,8 +213,9 @@ final class MishapCatalog {
         target -> restartDaemon(target, ""));
   }
 
-  private static void restartDaemon(Mishap.Target target, String overrides) throws IOException {
-    target.daemon().configure(overrides);
+  private static void restartDaemon(Mishap.Target target, String configOverrides)
+      throws IOException {
+    target.daemon().configure(configOverrides);
     target.daemon().restart();
   }
 

@@ -74,7 +74,9 @@ final class MishapCheck {
     checkRecovery(testbed, round);
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
-            move -> move.regular() && move.assignedAt() - round.startNanos() < 0);
+            move ->
+                move.longLivedClient()
+                    && move.previousBackendAssignedNanos() - round.startNanos() < 0);
     movedClients += moved.size();
     round.addNote(
         "established clients moved in the whole round: "
@@ -106,9 +108,12 @@ final class MishapCheck {
   }
 
   private static Mishap.Target resolveFaultTarget(
-      Scenario.Step step, MishapTestbed testbed, List<Balancer> roles, Round round) {
+      Scenario.Step step, MishapTestbed testbed, List<Balancer> leaderThenStandbys, Round round) {
     return new Mishap.Target(
-        testbed, roles.get(step.role()), roles.get(step.role() == 0 ? 1 : 0), round::addNote);
+        testbed,
+        leaderThenStandbys.get(step.balancerIndex()),
+        leaderThenStandbys.get(step.balancerIndex() == 0 ? 1 : 0),
+        round::addNote);
   }
 
   /**
@@ -182,7 +187,9 @@ final class MishapCheck {
     long establishedBy = ciMode ? round.startNanos() : killedAt - ESTABLISHED_AFTER.toNanos();
     List<MishapClientTraffic.BackendChange> moved =
         traffic.findBackendChanges(
-            move -> move.movedAt() - killedAt > 0 && move.assignedAt() - establishedBy < 0);
+            move ->
+                move.backendChangedNanos() - killedAt > 0
+                    && move.previousBackendAssignedNanos() - establishedBy < 0);
 
     failovers++;
     longestInterruption = Collections.max(List.of(longestInterruption, interruption));

@@ -62,11 +62,15 @@ final class MishapClientTraffic implements AutoCloseable {
   /**
    * Records that a client reached a different backend than in its previous request.
    *
-   * @param assignedAt the {@link System#nanoTime} at which the client first reached the previous
-   *     backend
+   * @param previousBackendAssignedNanos the {@link System#nanoTime} at which the client first
+   *     reached the previous backend
    */
   record BackendChange(
-      FarmKind kind, String client, boolean regular, long assignedAt, long movedAt) {}
+      FarmKind kind,
+      String client,
+      boolean longLivedClient,
+      long previousBackendAssignedNanos,
+      long backendChangedNanos) {}
 
   private static final class Client {
     final FarmKind kind;

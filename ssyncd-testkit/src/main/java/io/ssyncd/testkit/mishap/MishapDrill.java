@@ -30,7 +30,7 @@ public final class MishapDrill {
    * The sequence of test rounds for one mode of the fault injection test: faults, handovers or the
    * false alarm check.
    */
-  private interface RoundSequence {
+  private interface TestRoundPlan {
     void run(MishapRoundRunner rounds) throws IOException, InterruptedException;
   }
 
@@ -56,10 +56,10 @@ public final class MishapDrill {
       MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
-    RoundSequence plan =
+    TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
-          case QUIET -> planFalseAlarmRound(options);
+          case QUIET -> planFalseHealthAlarmTestRound(options);
           default -> planMishapRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
@@ -126,7 +126,7 @@ public final class MishapDrill {
     ExternalCommand.run(command).assertSuccess();
   }
 
-  private static RoundSequence planMishapRounds(Options options) {
+  private static TestRoundPlan planMishapRounds(Options options) {
     List<Scenario> scenarios = options.scenarios();
     boolean ciMode = options.mode() == Options.Mode.CI;
     MishapCheck check = new MishapCheck(ciMode);
@@ -141,7 +141,7 @@ public final class MishapDrill {
     };
   }
 
-  private static RoundSequence planHandoverRounds(Options options) {
+  private static TestRoundPlan planHandoverRounds(Options options) {
     List<HandoverMethod> handovers = options.selectedHandoverMethods();
     Random random = new Random(options.seed());
     return rounds -> {
@@ -160,7 +160,7 @@ public final class MishapDrill {
     };
   }
 
-  private static RoundSequence planFalseAlarmRound(Options options) {
+  private static TestRoundPlan planFalseHealthAlarmTestRound(Options options) {
     return rounds ->
         rounds.run(
             "quiet",

@@ -34,26 +34,28 @@ final class MishapRoundRunner implements AutoCloseable {
   /**
    * Runs one test round and prints its outcome.
    *
-   * @param replay the command-line arguments that repeat this round
+   * @param replayArguments the command-line arguments that repeat this round
    * @throws IOException if two new clusters in a row do not become healthy
    */
-  void run(String title, String replay, RoundAction body) throws IOException, InterruptedException {
+  void run(String title, String replayArguments, RoundAction body)
+      throws IOException, InterruptedException {
     MishapTestbed testbed = ensureHealthyTestbed();
     Round round = new Round("round " + ++count + " " + title);
     try {
       body.run(testbed, round);
-      if (!round.needsRebuild()) {
+      if (!round.needsNewCluster()) {
         testbed.discardNewClients();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
       round.recordStatuses("after the error", testbed.fetchAllStatuses());
-      round.failAndRequireRebuild("The round could not be completed: " + e);
+      round.failAndRequestNewCluster("The round could not be completed: " + e);
     }
-    round.print(testbed, "Replay: scripts/mishap-drill " + replay + " --gate " + setup.gate());
+    round.print(
+        testbed, "Replay: scripts/mishap-drill " + replayArguments + " --gate " + setup.gate());
     if (round.failed()) {
       failures.add(round.summary());
     }
-    if (round.needsRebuild()) {
+    if (round.needsNewCluster()) {
       close();
     }
   }

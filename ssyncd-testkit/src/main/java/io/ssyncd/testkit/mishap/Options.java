@@ -105,8 +105,8 @@ record Options(
         distribution == null ? null : Path.of(distribution));
   }
 
-  private static int parsePositiveInt(Map<String, String> values, String name, int otherwise) {
-    String text = values.getOrDefault(name, Integer.toString(otherwise));
+  private static int parsePositiveInt(Map<String, String> values, String name, int defaultValue) {
+    String text = values.getOrDefault(name, Integer.toString(defaultValue));
     if (!text.matches("[1-9][0-9]{0,8}")) {
       throw new IllegalArgumentException(
           name + " needs a number from 1 to 999999999, not " + text + ".");

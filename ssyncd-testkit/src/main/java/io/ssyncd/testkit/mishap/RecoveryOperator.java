@@ -90,7 +90,7 @@ final class RecoveryOperator {
                   : ""));
     } else {
       round.recordStatuses("at the end", testbed.fetchAllStatuses());
-      round.failAndRequireRebuild(
+      round.failAndRequestNewCluster(
           "The cluster did not recover within %s. Warnings: %s. Clients: %s."
               .formatted(
                   Wait.formatSeconds(limit),
@@ -107,7 +107,7 @@ final class RecoveryOperator {
       lastWarnings.clear();
       statuses.forEach(status -> lastWarnings.putAll(status.warnings()));
       for (Status status : statuses) {
-        followAdvice(status);
+        applyRemediesForWarnings(status);
       }
       return false;
     }
@@ -125,7 +125,7 @@ final class RecoveryOperator {
     return true;
   }
 
-  private void followAdvice(Status status) throws IOException, InterruptedException {
+  private void applyRemediesForWarnings(Status status) throws IOException, InterruptedException {
     Balancer balancer = status.balancer();
     if (balancer.daemon().process().isEmpty()) {
       actions.add("not running on " + balancer);

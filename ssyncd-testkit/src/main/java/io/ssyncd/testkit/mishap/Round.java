@@ -34,10 +34,10 @@ final class Round {
   }
 
   /** Keeps the members' statuses, which are printed only if the round fails. */
-  void recordStatuses(String when, List<Status> statuses) {
+  void recordStatuses(String phaseDescription, List<Status> statuses) {
     evidence.add(
         "Status "
-            + when
+            + phaseDescription
             + ":\n"
             + MishapTestbed.formatStatuses(statuses).indent(2).stripTrailing());
   }
@@ -48,7 +48,7 @@ final class Round {
   }
 
   /** Marks this test round as failed, and requests a new cluster for the next round. */
-  void failAndRequireRebuild(String text) {
+  void failAndRequestNewCluster(String text) {
     fail(text);
     needsRebuild = true;
   }
@@ -57,7 +57,7 @@ final class Round {
     return !failures.isEmpty();
   }
 
-  boolean needsRebuild() {
+  boolean needsNewCluster() {
     return needsRebuild;
   }
 
@@ -70,7 +70,7 @@ final class Round {
    * Prints a one-line result of this test round. For a failed round, also prints the recorded
    * statuses, the VIP moves, the log directory and the given hint.
    */
-  void print(MishapTestbed testbed, String hint) {
+  void print(MishapTestbed testbed, String replayHint) {
     System.out.printf(
         "%s %s %s (%s): %s%n",
         startTime,
@@ -81,7 +81,7 @@ final class Round {
     if (failed()) {
       evidence.add("VIP: " + testbed.vipMonitor().describeVipMovesSince(startNanos));
       evidence.add("Logs: " + testbed.directory());
-      evidence.add(hint);
+      evidence.add(replayHint);
       System.out.print(String.join("\n", evidence).indent(4));
     }
   }

@@ -19,12 +19,12 @@ record Scenario(List<Step> steps) {
   /**
    * One fault and the balancer on which it is injected.
    *
-   * @param role an index into {@link MishapTestbed#leaderThenStandbys}
+   * @param balancerIndex an index into {@link MishapTestbed#leaderThenStandbys}
    */
-  record Step(Mishap mishap, int role) {
+  record Step(Mishap mishap, int balancerIndex) {
     @Override
     public String toString() {
-      return mishap.name() + "@" + ROLES.get(role);
+      return mishap.name() + "@" + ROLES.get(balancerIndex);
     }
   }
 

@@ -148,7 +148,8 @@ final class SimulatedProxy implements Proxy {
       if (cookie == null || service < 0) {
         return Optional.empty();
       }
-      int backend = pound.request(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
+      int backend =
+          pound.simulateClientRequest(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
       return Optional.of(
           pound
               .farm()
@@ -158,7 +159,7 @@ final class SimulatedProxy implements Proxy {
               .get(service)
               .backends()
               .get(backend)
-              .content());
+              .address());
     }
   }
 }

@@ -38,7 +38,7 @@ final class DatasetWorkload implements Workload {
     if (first) {
       testbed.createDataset(leader);
     } else {
-      testbed.awaitDatasetLive(leader);
+      testbed.awaitDatasetWritable(leader);
     }
     TreeEdits.applyEditsForRound(testbed.datasetDirectory(leader), round);
     // Wait for the next second before taking a snapshot. The retention policy keeps only one
@@ -60,7 +60,7 @@ final class DatasetWorkload implements Workload {
 
   @Override
   public void verify(DaemonMember leader) {
-    testbed.awaitDatasetCopies(leader, newest);
+    testbed.awaitDatasetSnapshotReplicated(leader, newest);
     assertThat(TreeListing.of(testbed.datasetDirectory(leader)))
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));

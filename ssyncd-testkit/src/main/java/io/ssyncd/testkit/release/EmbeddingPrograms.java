@@ -42,13 +42,14 @@ final class EmbeddingPrograms {
    * @throws AssertionError with the output of the compiler or program that failed
    */
   static void checkCompatibility(
-      Path directory, Distribution old, Distribution next, boolean withPlugIn) throws IOException {
+      Path directory, Distribution oldRelease, Distribution newRelease, boolean withPlugIn)
+      throws IOException {
     EmbeddingPrograms programs =
         new EmbeddingPrograms(
             Files.createDirectories(directory.resolve("embedding")),
             withPlugIn ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
-    programs.runCompiledPrograms(programs.compileProgramsAgainst(old, "old"), next);
-    programs.runCompiledPrograms(programs.compileProgramsAgainst(next, "new"), next);
+    programs.runCompiledPrograms(programs.compileProgramsAgainst(oldRelease, "old"), newRelease);
+    programs.runCompiledPrograms(programs.compileProgramsAgainst(newRelease, "new"), newRelease);
     System.out.println("upgrade-drill: programs written for the old release run with the new one");
   }
 

@@ -42,19 +42,20 @@ final class RecentStore implements RecordStore {
   @Override
   public Set<String> addTestRecords(DaemonMember member, int round) {
     return Set.of(
-        addHits(member, IPV4_TABLE, "203.0.113." + round, 1),
-        addHits(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
-        addHits(member, IPV6_TABLE, "2001:db8::" + round, 1));
+        addPacketTimestamps(member, IPV4_TABLE, "203.0.113." + round, 1),
+        addPacketTimestamps(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
+        addPacketTimestamps(member, IPV6_TABLE, "2001:db8::" + round, 1));
   }
 
   /**
    * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
    * {@code TABLE ADDRESS}.
    */
-  String addHits(DaemonMember member, String table, String address, int times) {
+  String addPacketTimestamps(DaemonMember member, String table, String address, int times) {
     try {
       for (int i = 0; i < times; i++) {
-        Files.writeString(network.of(member).recentTablesDirectory().resolve(table), "+" + address);
+        Files.writeString(
+            network.namespaceOf(member).recentTablesDirectory().resolve(table), "+" + address);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -68,7 +69,8 @@ final class RecentStore implements RecordStore {
     try {
       for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
         for (String row :
-            Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table))) {
+            Files.readAllLines(
+                network.namespaceOf(member).recentTablesDirectory().resolve(table))) {
           lines.add(formatEntry(table, row.substring("src=".length(), row.indexOf(' '))));
         }
       }

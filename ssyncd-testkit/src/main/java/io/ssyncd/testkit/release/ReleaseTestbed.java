@@ -92,11 +92,14 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   private static ReleaseTestbed create(
-      Path directory, Set<Feature> features, Function<String, DataHost> newDisk, String... settings)
+      Path directory,
+      Set<Feature> features,
+      Function<String, DataHost> diskFactory,
+      String... settings)
       throws IOException, InterruptedException {
     ReleaseTestbed testbed = new ReleaseTestbed(directory);
     try {
-      ClusterSpec spec = testbed.setUpHostsAndBuildSpec(features, newDisk);
+      ClusterSpec spec = testbed.setUpHostsAndBuildSpec(features, diskFactory);
       List.of(settings).forEach(spec::addConfigLine);
       testbed.cluster = spec.build();
       return testbed;
@@ -107,7 +110,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   private ClusterSpec setUpHostsAndBuildSpec(
-      Set<Feature> features, Function<String, DataHost> newDisk)
+      Set<Feature> features, Function<String, DataHost> diskFactory)
       throws IOException, InterruptedException {
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
@@ -134,7 +137,7 @@ public final class ReleaseTestbed implements AutoCloseable {
       setUpFileSet(spec);
     }
     return spec.onHosts(
-        features.contains(Feature.DATASET) ? setUpDisks(spec, hosts, newDisk) : hosts);
+        features.contains(Feature.DATASET) ? setUpDisks(spec, hosts, diskFactory) : hosts);
   }
 
   private List<Host> setUpNamespacesAndKernelTables(ClusterSpec spec, Set<Feature> features)
@@ -171,14 +174,14 @@ public final class ReleaseTestbed implements AutoCloseable {
    * commands run in the mount namespace of their disk.
    */
   private List<Host> setUpDisks(
-      ClusterSpec spec, List<Host> hosts, Function<String, DataHost> newDisk) {
+      ClusterSpec spec, List<Host> hosts, Function<String, DataHost> diskFactory) {
     // Use a long snapshot interval, so that only the test creates dataset snapshots. Retain many
     // snapshots, so that none is pruned during the test.
     spec.addConfigLine("data { every = 1 h, min-free = 0 % }")
         .addConfigLine("data.keep { seconds = 64, minutes = 0, hours = 0, days = 0 }");
     List<Host> withDisks = new ArrayList<>();
     for (String member : MEMBERS) {
-      DataHost disk = newDisk.apply(member);
+      DataHost disk = diskFactory.apply(member);
       disks.put(member, disk);
       // Mount with noatime, because an updated file access time would count as a change of the
       // dataset.
@@ -266,7 +269,8 @@ public final class ReleaseTestbed implements AutoCloseable {
    * dataset. Only the leader has that copy.
    */
   public Path datasetDirectory(DaemonMember member) {
-    return dataHostOf(member).pathFromOutside(dataHostOf(member).mountPoint().resolve(DATASET));
+    return dataHostOf(member)
+        .toPathOutsideMountNamespace(dataHostOf(member).mountPoint().resolve(DATASET));
   }
 
   void createDataset(DaemonMember member) {
@@ -276,7 +280,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /** Waits until the dataset is live and writable on the member. */
-  public void awaitDatasetLive(DaemonMember member) {
+  public void awaitDatasetWritable(DaemonMember member) {
     cluster()
         .awaitThat(
             "the dataset is live on " + member.name(),
@@ -291,15 +295,15 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Waits until the dataset is writable on the leader and all followers have received the named
    * dataset snapshot.
    */
-  public void awaitDatasetCopies(DaemonMember leader, String generation) {
-    awaitDatasetLive(leader);
+  public void awaitDatasetSnapshotReplicated(DaemonMember leader, String snapshotName) {
+    awaitDatasetWritable(leader);
     for (DaemonMember member : cluster().members()) {
       cluster()
           .awaitThat(
-              member.name() + " reports generation " + generation + " on all followers",
+              member.name() + " reports generation " + snapshotName + " on all followers",
               () -> {
                 JsonNode copies = TestbedRequests.datasetStatus(member).path("copies");
-                return copies.findValuesAsText("holds").equals(List.of(generation, generation))
+                return copies.findValuesAsText("holds").equals(List.of(snapshotName, snapshotName))
                     && copies.findValuesAsText("state").equals(List.of("same", "same"));
               });
     }
@@ -312,7 +316,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   public SortedMap<String, SortedMap<String, String>> listSnapshotTreesOnDisk(
       DaemonMember member, Set<String> names) {
     Path copies =
-        dataHostOf(member).pathFromOutside(dataHostOf(member).mountPoint().resolve("copies"));
+        dataHostOf(member)
+            .toPathOutsideMountNamespace(dataHostOf(member).mountPoint().resolve("copies"));
     SortedMap<String, SortedMap<String, String>> generations = new TreeMap<>();
     for (String name : names) {
       Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);

@@ -16,12 +16,12 @@ public final class Releases {
   /**
    * Returns the releases whose data was recorded by {@code scripts/record-baseline}, oldest first.
    */
-  public static List<String> recorded() {
+  public static List<String> releasesWithRecordedData() {
     return List.of("1.0.0");
   }
 
   /** Returns all releases, oldest first. */
   public static List<String> all() {
-    return Stream.concat(Stream.of(FIRST), recorded().stream()).toList();
+    return Stream.concat(Stream.of(FIRST), releasesWithRecordedData().stream()).toList();
   }
 }

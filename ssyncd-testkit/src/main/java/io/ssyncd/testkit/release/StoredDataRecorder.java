@@ -79,15 +79,15 @@ public final class StoredDataRecorder {
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
 
-  private JsonNode runWorkloadsAndCollectExpectedState(Path savedTable) {
+  private JsonNode runWorkloadsAndCollectExpectedState(Path snapshotFile) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     runWorkloadsWithLeader("lb1");
     DaemonMember leader = runWorkloadsWithLeader("lb2");
 
     addRecentEntryForLaterPurge(leader);
-    expected.set("savedRecords", fetchComparableRecords(leader));
-    leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
+    expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
+    leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
     // snapshot and discard the earlier log entries.
     leader.runCtl("purge", "--address", PURGED_ADDRESS, "--yes").assertSuccess();
@@ -95,7 +95,7 @@ public final class StoredDataRecorder {
     runWorkloadsWithLeader("lb3");
     leader = runWorkloadsWithLeader("lb1");
 
-    expected.set("records", fetchComparableRecords(leader));
+    expected.set("records", fetchRecordsWithoutVolatileFields(leader));
     expected.set("fileVersions", TestbedRequests.fileVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
     expected.set("generations", TestbedRequests.datasetStatus(leader).path("generations"));
@@ -125,7 +125,7 @@ public final class StoredDataRecorder {
   private void addRecentEntryForLaterPurge(DaemonMember leader) {
     for (RecordStore store : testbed.recordStores()) {
       if (store instanceof RecentStore recent) {
-        String line = recent.addHits(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
+        String line = recent.addPacketTimestamps(leader, RecentStore.IPV4_TABLE, PURGED_ADDRESS, 1);
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->
@@ -140,7 +140,7 @@ public final class StoredDataRecorder {
    * Returns the member's replicated records, without the fields that depend on the process or on
    * the current time.
    */
-  private ArrayNode fetchComparableRecords(DaemonMember member) {
+  private ArrayNode fetchRecordsWithoutVolatileFields(DaemonMember member) {
     ArrayNode records = JSON.createArrayNode();
     for (RecordStore store : testbed.recordStores()) {
       for (JsonNode item : TestbedRequests.records(member, store.kind())) {

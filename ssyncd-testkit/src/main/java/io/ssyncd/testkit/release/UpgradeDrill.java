@@ -121,10 +121,10 @@ public final class UpgradeDrill implements AutoCloseable {
    * Returns the features that both the old release and this machine support. Prints the reason for
    * each omitted feature.
    */
-  private static Set<Feature> usableFeatures(boolean fromFirstRelease) {
+  private static Set<Feature> usableFeatures(boolean upgradingFromFirstRelease) {
     Set<Feature> features = EnumSet.noneOf(Feature.class);
     for (Feature feature : Feature.values()) {
-      if (fromFirstRelease && feature != Feature.RECENT) {
+      if (upgradingFromFirstRelease && feature != Feature.RECENT) {
         System.out.println("upgrade-drill: the old release does not support " + feature);
         continue;
       }
@@ -136,12 +136,12 @@ public final class UpgradeDrill implements AutoCloseable {
     return features;
   }
 
-  private void run(Path savedTable) {
+  private void run(Path snapshotFile) {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
     DaemonMember leader = cluster.awaitLeader();
     makeLeaderAndVerifyReplication(leader);
-    leader.runCtl("snapshot", "save", savedTable.toString()).assertSuccess();
+    leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Wait for the next second, because Pound's timestamps have a resolution of one second and
     // later sessions must be newer than the saved snapshot.
     long savedSecond = Instant.now().getEpochSecond();
@@ -155,7 +155,7 @@ public final class UpgradeDrill implements AutoCloseable {
     restartWithRelease(first, next);
     restartWithRelease(followers.get(1), next);
 
-    restoreBackupsFromOldRelease(savedTable);
+    restoreBackupsFromOldRelease(snapshotFile);
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
@@ -193,12 +193,12 @@ public final class UpgradeDrill implements AutoCloseable {
    */
   private void makeLeaderAndVerifyReplication(DaemonMember leader) {
     testbed.transferLeadershipTo(leader);
-    sessions.watch(cluster);
+    sessions.startCollectingCommittedKeys(cluster);
     clients.start();
     changeRecordsAndDataset(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
-        () -> sessions.count(clients.keyPrefix(leader)) >= CLIENTS_PER_STEP);
+        () -> sessions.countKeysWithPrefix(clients.keyPrefix(leader)) >= CLIENTS_PER_STEP);
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
     // session traffic, and would be very slow on a busy machine.
@@ -230,10 +230,10 @@ public final class UpgradeDrill implements AutoCloseable {
    * of the file set. Then verifies that all test records still exist. Records used after the
    * snapshot was saved must survive the restore.
    */
-  private void restoreBackupsFromOldRelease(Path savedTable) {
+  private void restoreBackupsFromOldRelease(Path snapshotFile) {
     cluster
         .awaitLeader()
-        .runCtl("snapshot", "restore", savedTable.toString(), "--yes")
+        .runCtl("snapshot", "restore", snapshotFile.toString(), "--yes")
         .assertSuccess();
     DaemonMember leader = cluster.awaitLeader();
     fileSet.ifPresent(workload -> workload.restoreFirstVersion(leader));

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.files.FileSetServiceFactory;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.data.DatasetApplications;
+import io.ssyncd.data.DatasetApplicationControl;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDrivers;
 import io.ssyncd.node.ClusterLink;
@@ -82,7 +82,7 @@ class ReleasedLogTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  @MethodSource("io.ssyncd.testkit.release.Releases#releasesWithRecordedData")
   void readsExpectedRecordsFromSnapshotFileOfEarlierRelease(String release) throws IOException {
     ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))
@@ -173,9 +173,9 @@ class ReleasedLogTest {
     return counts;
   }
 
-  private static final class NoWriters implements DatasetApplications {
+  private static final class NoWriters implements DatasetApplicationControl {
     @Override
-    public boolean haveStopped() {
+    public boolean haveApplicationsStopped() {
       return true;
     }
 

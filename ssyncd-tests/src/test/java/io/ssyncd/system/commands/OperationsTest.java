@@ -59,7 +59,9 @@ class OperationsTest {
         held -= step.equals("Forget a client") ? 1 : 0;
         cluster.awaitSessions("shop", held);
       }
-      assertThat(cluster.running()).extracting(DaemonMember::name).contains("lb1", "lb2", "lb4");
+      assertThat(cluster.runningMembers())
+          .extracting(DaemonMember::name)
+          .contains("lb1", "lb2", "lb4");
     }
   }
 

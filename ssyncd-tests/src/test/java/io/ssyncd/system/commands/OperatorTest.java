@@ -61,7 +61,7 @@ class OperatorTest {
     DaemonMember third = cluster.awaitLeader();
 
     assertThat(third).isNotSameAs(next);
-    assertThat(cluster.running()).hasSize(3).contains(old);
+    assertThat(cluster.runningMembers()).hasSize(3).contains(old);
     third.runCtl("switch", "master").assertSuccess();
     assertThat(cluster.awaitLeader()).as("it led already").isSameAs(third);
   }

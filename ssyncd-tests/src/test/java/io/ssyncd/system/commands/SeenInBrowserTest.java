@@ -148,8 +148,8 @@ class SeenInBrowserTest {
       balancers.start();
       DaemonMember leader = balancers.awaitServingLeader();
       DaemonMember watched = balancers.cluster().followers().get(1);
-      try (Browser browser = network.of(watched).callInNamespace(() -> new Browser(dir))) {
-        addElements(network.of(leader), 0);
+      try (Browser browser = network.namespaceOf(watched).callInNamespace(() -> new Browser(dir))) {
+        addElements(network.namespaceOf(leader), 0);
         browser.open(URI.create("http://127.0.0.1:" + PORT + "/"), state("healthy"));
         awaitRecords(browser, 100);
         assertThat(browser.evaluate(summary("VIP holder")).asText()).isEqualTo(leader.name());
@@ -161,12 +161,13 @@ class SeenInBrowserTest {
         assertThat(row(browser, watched)).containsEntry("Holds VIP", "no");
 
         Files.writeString(
-            network.of(leader).recentTablesDirectory().resolve(VipCluster.TABLE), "+203.0.113.1");
+            network.namespaceOf(leader).recentTablesDirectory().resolve(VipCluster.TABLE),
+            "+203.0.113.1");
         // The screenshot for the manual needs more chart samples than the assertions do.
         int rounds = manual == null ? 1 : 4;
         for (int round = 1; round <= rounds; round++) {
           leader.pound(VipCluster.FARM).generateTraffic("secret-" + round + "-", SESSIONS);
-          addElements(network.of(leader), round);
+          addElements(network.namespaceOf(leader), round);
           awaitRecords(browser, 101 + round * (SESSIONS + 100));
         }
         assertThat(browser.documentHtml())
@@ -191,7 +192,7 @@ class SeenInBrowserTest {
 
         balancers.bootHost(leader);
         browser.await(state("healthy"));
-        addElements(network.of(balancers.awaitServingLeader()), rounds + 1);
+        addElements(network.namespaceOf(balancers.awaitServingLeader()), rounds + 1);
         awaitRecords(browser, 201 + rounds * (SESSIONS + 100));
         browser.await(state("healthy") + " && " + pageContainsScript(ALL_THE_SAME));
         browser.setViewport(1100, 900, false);

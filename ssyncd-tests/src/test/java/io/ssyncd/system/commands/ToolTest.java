@@ -317,7 +317,8 @@ class ToolTest {
     assertThat(json(next.runCtl("-o", "json", "status")).at("/failovers/0/to").asText())
         .isEqualTo(next.name());
 
-    DaemonMember left = cluster.running().stream().filter(m -> m != next).findFirst().orElseThrow();
+    DaemonMember left =
+        cluster.runningMembers().stream().filter(m -> m != next).findFirst().orElseThrow();
     cluster.awaitThat("it misses who was drained", () -> left.hasWarning("member-unreachable"));
     JsonNode forced = json(left.runCtl("-o", "json", "drain", "--force"));
     JsonSchema.of("drain").assertValid(forced);

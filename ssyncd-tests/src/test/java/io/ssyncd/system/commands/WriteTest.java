@@ -108,7 +108,7 @@ class WriteTest {
     Farm.Service second = listener.services().get(1);
     List<Farm.Backend> backends = new ArrayList<>(second.backends());
     Farm.Backend one = backends.get(1);
-    backends.set(1, new Farm.Backend(one.content(), one.port(), one.priority(), true));
+    backends.set(1, new Farm.Backend(one.address(), one.port(), one.priority(), true));
     backends.set(2, Farm.Backend.of("10.9.9.9", 80));
     Farm.Service replaced =
         new Farm.Service(second.name(), second.type(), second.id(), second.ttlSeconds(), backends);

@@ -49,7 +49,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     data.write(nextFileName(), LARGE_FILE_BYTES);
     data.awaitAllWritesReplicated();
     Map<DaemonMember, Long> ages = new HashMap<>();
-    for (DaemonMember member : cluster.running()) {
+    for (DaemonMember member : cluster.runningMembers()) {
       JsonNode away =
           cluster.await(
               member.name() + " says that it is away and behind",

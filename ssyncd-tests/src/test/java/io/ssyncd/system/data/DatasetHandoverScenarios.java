@@ -97,7 +97,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     DatasetTestDisk disk = data.disk(old);
     try (FileChannel open =
         FileChannel.open(
-            disk.host.pathFromOutside(disk.livePath().resolve("open")),
+            disk.host.toPathOutsideMountNamespace(disk.livePath().resolve("open")),
             StandardOpenOption.APPEND)) {
       data.setMaintenanceMode(old, "on");
       assertThat(data.awaitServing()).isNotSameAs(old);

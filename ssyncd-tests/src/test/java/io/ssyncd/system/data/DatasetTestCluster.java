@@ -145,7 +145,7 @@ final class DatasetTestCluster implements AutoCloseable {
 
   /** Returns the running members, excluding witnesses. */
   List<DaemonMember> balancers() {
-    return cluster.running().stream().filter(each -> !each.name().startsWith("w")).toList();
+    return cluster.runningMembers().stream().filter(each -> !each.name().startsWith("w")).toList();
   }
 
   DaemonMember otherBalancer(DaemonMember than) {
@@ -371,7 +371,7 @@ final class DatasetTestCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    for (DaemonMember member : cluster.running()) {
+    for (DaemonMember member : cluster.runningMembers()) {
       kill(member);
     }
     cluster.close();

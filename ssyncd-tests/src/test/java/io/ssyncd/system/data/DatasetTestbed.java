@@ -114,7 +114,7 @@ final class DatasetTestbed {
 
   /** The member's live directory, as this process sees it. */
   Path liveDirectory(DaemonMember member) {
-    return disk(member).host.pathFromOutside(disk(member).livePath());
+    return disk(member).host.toPathOutsideMountNamespace(disk(member).livePath());
   }
 
   /** The member's {@code copies} directory, as this process sees it. */
@@ -140,7 +140,7 @@ final class DatasetTestbed {
 
   /** The connected leader, if the dataset is live there and its application has been started. */
   Optional<DaemonMember> findServingLeader() {
-    return cluster().running().stream()
+    return cluster().runningMembers().stream()
         .filter(each -> !isolated.contains(each) && Files.exists(flagFile(each, "running")))
         .filter(DatasetTestbed::isServing)
         .findFirst();

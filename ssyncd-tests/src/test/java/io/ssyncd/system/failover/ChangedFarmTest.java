@@ -175,7 +175,7 @@ class ChangedFarmTest {
                           at.port(),
                           at.services().stream().map(Contract::withRenamedService).toList()))
               .toList(),
-          farm.globals());
+          farm.globalServices());
     }
 
     private static Farm.Service withRenamedService(Farm.Service service) {
@@ -202,7 +202,7 @@ class ChangedFarmTest {
       return new Farm(
           FARM,
           farms.stream().flatMap(farm -> farm.listeners().stream()).toList(),
-          farms.stream().flatMap(farm -> farm.globals().stream()).toList());
+          farms.stream().flatMap(farm -> farm.globalServices().stream()).toList());
     }
 
     private Set<Farm.Backend> backends(Host host) {
@@ -233,8 +233,8 @@ class ChangedFarmTest {
             pound.sendClientRequest(l, s, key(services.get(s), i));
           }
         }
-        for (int g = 0; g < farm.globals().size(); g++) {
-          pound.sendClientRequest(-1, g, key(farm.globals().get(g), i));
+        for (int g = 0; g < farm.globalServices().size(); g++) {
+          pound.sendClientRequest(-1, g, key(farm.globalServices().get(g), i));
         }
       }
       return backendsByClient(pound);

@@ -55,11 +55,14 @@ class ClockJumpTest {
     String problem = DaemonCluster.movableClocksUnavailableReason().orElse("");
     assumeTrue(problem.isEmpty(), "NOT TESTED: clocks that jump: " + problem);
     cluster =
-        ClusterSpec.inDirectory(dir).enableMovableClocks().addFarm("f1", FIVE_MINUTES).build();
+        ClusterSpec.inDirectory(dir)
+            .enableShiftableWallClocks()
+            .addFarm("f1", FIVE_MINUTES)
+            .build();
 
     leader = cluster.startPounds().start().awaitLeader();
     follower = cluster.followers().get(0);
-    acknowledged.watch(cluster);
+    acknowledged.startCollectingCommittedKeys(cluster);
     leader.pound("f1").generateTraffic("earlier-", INITIAL_SESSIONS);
     cluster.awaitSessions("f1", INITIAL_SESSIONS);
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
@@ -76,10 +79,12 @@ class ClockJumpTest {
   }
 
   private void awaitMoreAcknowledgedSessions() {
-    long before = acknowledged.count(clients.keyPrefix(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
-        () -> acknowledged.count(clients.keyPrefix(leader)) >= before + SESSIONS_PER_STEP);
+        () ->
+            acknowledged.countKeysWithPrefix(clients.keyPrefix(leader))
+                >= before + SESSIONS_PER_STEP);
   }
 
   /** Sets the member's clock to real time plus the given offset, replacing any earlier offset. */
@@ -163,7 +168,7 @@ class ClockJumpTest {
     setClockOffset(follower, Duration.ZERO);
 
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
-    leader.losePower();
+    leader.simulatePowerLoss();
     DaemonMember successor = cluster.awaitLeader();
     assertThat(successor.pound("f1").sessionCount()).isGreaterThanOrEqualTo(acknowledged.count());
   }

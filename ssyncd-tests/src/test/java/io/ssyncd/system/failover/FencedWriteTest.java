@@ -98,7 +98,7 @@ class FencedWriteTest {
         JSON.readTree(oldLeader.runCtl("-o", "json", "write", "recent").assertSuccess().out());
     assertThat(report.path("result").asText()).isEqualTo("ok");
     assertThat(countKernelEntries(oldLeader, "Z")).isEqualTo(ENTRIES);
-    cluster.awaitCount("recent", "Z", ENTRIES);
+    cluster.awaitRecordCount("recent", "Z", ENTRIES);
   }
 
   private void startWithKernelTables() throws Exception {
@@ -126,11 +126,12 @@ class FencedWriteTest {
     for (String table : List.of("A", "Z")) {
       for (int i = 1; i <= ENTRIES; i++) {
         Files.writeString(
-            network.of(leader).recentTablesDirectory().resolve(table), "+203.0.113." + i + "\n");
+            network.namespaceOf(leader).recentTablesDirectory().resolve(table),
+            "+203.0.113." + i + "\n");
       }
     }
-    cluster.awaitCount("recent", "A", ENTRIES);
-    cluster.awaitCount("recent", "Z", ENTRIES);
+    cluster.awaitRecordCount("recent", "A", ENTRIES);
+    cluster.awaitRecordCount("recent", "Z", ENTRIES);
   }
 
   /**
@@ -184,7 +185,8 @@ class FencedWriteTest {
 
   private long countKernelEntries(DaemonMember member, String table) {
     try {
-      return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(table)).size();
+      return Files.readAllLines(network.namespaceOf(member).recentTablesDirectory().resolve(table))
+          .size();
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
     }

@@ -68,7 +68,7 @@ class KillRoundsTest extends LoadedClusterFixture {
    */
   private DaemonMember startTrafficAndAwaitLeader() {
     DaemonMember leader = cluster.awaitLeader();
-    acknowledged.watch(cluster);
+    acknowledged.startCollectingCommittedKeys(cluster);
     clients.start();
     awaitMoreAcknowledged(leader, 0);
     return leader;
@@ -77,7 +77,9 @@ class KillRoundsTest extends LoadedClusterFixture {
   private void awaitMoreAcknowledged(DaemonMember leader, long baseline) {
     cluster.awaitThat(
         SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
-        () -> acknowledged.count(clients.keyPrefix(leader)) >= baseline + SESSIONS_PER_STEP);
+        () ->
+            acknowledged.countKeysWithPrefix(clients.keyPrefix(leader))
+                >= baseline + SESSIONS_PER_STEP);
   }
 
   private void restartAllAndAssertRecovery() {
@@ -89,27 +91,27 @@ class KillRoundsTest extends LoadedClusterFixture {
   private void killLeader(DaemonMember leader) {
     List<DaemonMember> followers = cluster.followers();
     long killed = System.nanoTime();
-    leader.losePower();
+    leader.simulatePowerLoss();
     pauses.add(killed, awaitFirstAcknowledgedNanos(followers));
   }
 
   private void killOneFollower(DaemonMember leader) {
     DaemonMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
-    follower.losePower();
-    long before = acknowledged.count(clients.keyPrefix(leader));
+    follower.simulatePowerLoss();
+    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(leader));
     cluster.awaitThat(
         "another client acknowledged",
-        () -> acknowledged.count(clients.keyPrefix(leader)) > before);
+        () -> acknowledged.countKeysWithPrefix(clients.keyPrefix(leader)) > before);
     followerLossPauses.add(killed, System.nanoTime());
     awaitMoreAcknowledged(leader, before);
   }
 
   private void killBothFollowers(DaemonMember leader) {
     List<DaemonMember> followers = cluster.followers();
-    followers.get(0).losePower();
-    awaitMoreAcknowledged(leader, acknowledged.count(clients.keyPrefix(leader)));
-    followers.get(1).losePower();
+    followers.get(0).simulatePowerLoss();
+    awaitMoreAcknowledged(leader, acknowledged.countKeysWithPrefix(clients.keyPrefix(leader)));
+    followers.get(1).simulatePowerLoss();
     cluster.await(
         "the leader says that it is alone and does not ingest",
         () ->

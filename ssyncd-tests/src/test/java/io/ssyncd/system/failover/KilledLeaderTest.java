@@ -30,7 +30,7 @@ class KilledLeaderTest {
   void newLeadersPoundHoldsAllTenThousandSessionsAfterFailover() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm("f1", Farms.THREE_SERVICES)
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {

@@ -99,9 +99,9 @@ class ServedAloneTest {
     }
     try {
       if (holder != null) {
-        network.of(holder).run("ip", "addr", "del", VIP + "/32", "dev", "lo");
+        network.namespaceOf(holder).run("ip", "addr", "del", VIP + "/32", "dev", "lo");
       }
-      network.of(to).addAddress(VIP);
+      network.namespaceOf(to).addAddress(VIP);
       holder = to;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -120,7 +120,7 @@ class ServedAloneTest {
 
     List<DaemonMember> dead = new ArrayList<>(cluster.members());
     DaemonMember survivor = dead.remove(first == dead.get(0) ? 1 : 0);
-    dead.forEach(DaemonMember::losePower);
+    dead.forEach(DaemonMember::simulatePowerLoss);
     moveVip(survivor);
 
     cluster.awaitThat(

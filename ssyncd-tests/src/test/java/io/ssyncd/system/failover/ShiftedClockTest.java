@@ -56,7 +56,7 @@ class ShiftedClockTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .enableMovableClocks()
+            .enableShiftableWallClocks()
             .enableXtRecentReplication()
             .build();
     leader = cluster.member("lb1");
@@ -118,22 +118,22 @@ class ShiftedClockTest {
       cluster.awaitThat(
           follower.name() + " warns of lb1's clock", () -> follower.hasWarning("clock-offset"));
     }
-    NetworkNamespace kernel = network.of(leader);
+    NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addAddress(CLIENT);
     long before = System.currentTimeMillis();
     kernel.sendPackets(CLIENT, 1);
     long after = System.currentTimeMillis();
-    cluster.awaitCount("recent", "T4", 1);
+    cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);
     double error =
         cluster.followers().stream().mapToDouble(m -> clockErrorMs(m, leader)).max().orElseThrow();
     assertThat(lastSeenMs(follower)).isGreaterThan(after + AHEAD.toMillis() / 2);
 
-    leader.losePower();
+    leader.simulatePowerLoss();
     DaemonMember successor = cluster.awaitLeader();
 
     double slack = TICK_AND_ONE_MS + error;
-    for (DaemonMember member : cluster.running()) {
+    for (DaemonMember member : cluster.runningMembers()) {
       cluster.awaitThat(
           member.name() + " has it in " + successor.name() + "'s time",
           () -> lastSeenMs(member) < after + AHEAD.toMillis() / 2);

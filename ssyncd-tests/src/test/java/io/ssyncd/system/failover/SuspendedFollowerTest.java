@@ -36,13 +36,13 @@ class SuspendedFollowerTest {
   void followerCatchesUpAfterBeingSuspendedFor90Seconds() {
     try (DaemonCluster cluster =
             ClusterSpec.inDirectory(dir)
-                .defaultElectionTimeout()
+                .useProductionElectionTimeout()
                 .addFarm("f1", Farms.LONG_TTL)
                 .build();
         AcknowledgedSessions acknowledged = new AcknowledgedSessions()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
       DaemonMember follower = cluster.followers().get(0);
-      acknowledged.watch(cluster);
+      acknowledged.startCollectingCommittedKeys(cluster);
       SteadyClientTraffic clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
       clients.start();
       follower.suspend();
@@ -51,7 +51,7 @@ class SuspendedFollowerTest {
           .atMost(3 * SUSPENDED_SECONDS, SECONDS)
           .until(
               () ->
-                  acknowledged.count(clients.keyPrefix(leader))
+                  acknowledged.countKeysWithPrefix(clients.keyPrefix(leader))
                       >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
 
       long resumed = System.nanoTime();

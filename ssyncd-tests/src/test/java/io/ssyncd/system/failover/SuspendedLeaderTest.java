@@ -53,10 +53,11 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
 
   private void suspendAndResumeLeader(String stale) {
     DaemonMember oldLeader = cluster.awaitLeader();
-    acknowledged.watch(cluster);
+    acknowledged.startCollectingCommittedKeys(cluster);
     clients.start();
     cluster.awaitThat(
-        "clients acknowledged", () -> acknowledged.count(clients.keyPrefix(oldLeader)) >= 50);
+        "clients acknowledged",
+        () -> acknowledged.countKeysWithPrefix(clients.keyPrefix(oldLeader)) >= 50);
     List<DaemonMember> followers = cluster.followers();
 
     long suspended = System.nanoTime();
@@ -74,7 +75,9 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
         () -> oldLeader.status().filter(s -> s.path("role").asText().equals("follower")));
 
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isIn(followers);
-    assertThat(acknowledged.count(stale)).as("sessions ingested by a deposed leader").isZero();
+    assertThat(acknowledged.countKeysWithPrefix(stale))
+        .as("sessions ingested by a deposed leader")
+        .isZero();
     // Standby sync adds the new leader's sessions to the deposed leader's Pound, but must not
     // change the existing sessions.
     assertThat(oldLeader.pound("f1").sessions()).containsAll(oldLeaderSessions);

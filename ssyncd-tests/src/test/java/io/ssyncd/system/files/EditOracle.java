@@ -86,7 +86,7 @@ final class EditOracle {
 
   /** The members that warn that the check refuses their edits. */
   List<DaemonMember> membersWithRefusedEdits() {
-    return sets.cluster.running().stream()
+    return sets.cluster.runningMembers().stream()
         .filter(member -> member.status().filter(EditOracle::reportsRefusedEdits).isPresent())
         .toList();
   }

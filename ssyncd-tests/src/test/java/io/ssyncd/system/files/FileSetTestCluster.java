@@ -121,11 +121,11 @@ final class FileSetTestCluster implements AutoCloseable {
         () -> {
           List<JsonNode> statuses = cluster.statuses();
           boolean agreed =
-              statuses.size() == cluster.running().size()
+              statuses.size() == cluster.runningMembers().size()
                   && statuses.stream().allMatch(status -> status.path("quorum").asBoolean())
                   && statuses.stream().map(status -> status.path("leader")).distinct().count() == 1;
           return agreed
-              ? cluster.running().stream()
+              ? cluster.runningMembers().stream()
                   .filter(each -> each.name().equals(statuses.get(0).path("leader").asText()))
                   .findFirst()
               : Optional.empty();
@@ -253,7 +253,9 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   private List<DaemonMember> runningBalancers() {
-    return cluster.running().stream().filter(member -> !member.name().startsWith("w")).toList();
+    return cluster.runningMembers().stream()
+        .filter(member -> !member.name().startsWith("w"))
+        .toList();
   }
 
   /**

@@ -52,7 +52,7 @@ class KeepalivedPoundTest {
     balancers.start();
     DaemonMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
-    balancers.cluster().awaitCount("http", VipCluster.FARM, SESSIONS);
+    balancers.cluster().awaitRecordCount("http", VipCluster.FARM, SESSIONS);
     return master;
   }
 

@@ -64,12 +64,13 @@ class KeepalivedTest {
     balancers.start();
     DaemonMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
-    Path table = balancers.network().of(master).recentTablesDirectory().resolve(VipCluster.TABLE);
+    Path table =
+        balancers.network().namespaceOf(master).recentTablesDirectory().resolve(VipCluster.TABLE);
     for (int i = 1; i <= ENTRIES; i++) {
       Files.writeString(table, "+203.0.113." + i);
     }
-    cluster.awaitCount("http", VipCluster.FARM, SESSIONS);
-    cluster.awaitCount("recent", VipCluster.TABLE, ENTRIES);
+    cluster.awaitRecordCount("http", VipCluster.FARM, SESSIONS);
+    cluster.awaitRecordCount("recent", VipCluster.TABLE, ENTRIES);
     return master;
   }
 
@@ -191,7 +192,7 @@ class KeepalivedTest {
     assertThat(balancers.awaitServingLeader()).isSameAs(second);
     assertThat(second.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
     second.pound(VipCluster.FARM).generateTraffic("second-", SESSIONS);
-    cluster.awaitCount("http", VipCluster.FARM, 2 * SESSIONS);
+    cluster.awaitRecordCount("http", VipCluster.FARM, 2 * SESSIONS);
     long requestCount = leadershipRequestCount(first) + leadershipRequestCount(second);
     assertThat(leadershipRequestCount(second)).as("how often it asked for leadership").isPositive();
 

@@ -59,7 +59,7 @@ public final class VipCluster implements AutoCloseable {
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
             .onHosts(network.hosts())
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .enableXtRecentReplication()
             .addFarm(FARM, Farms.LONG_TTL);
     for (String line : lines) {
@@ -70,7 +70,8 @@ public final class VipCluster implements AutoCloseable {
     for (DaemonMember member : cluster.members()) {
       keepalived.put(
           member,
-          new KeepalivedProcess(network.of(member), member.directory().resolve("keepalived")));
+          new KeepalivedProcess(
+              network.namespaceOf(member), member.directory().resolve("keepalived")));
     }
   }
 
@@ -128,7 +129,8 @@ public final class VipCluster implements AutoCloseable {
   /** Returns whether the VIP is configured in the member's network namespace. */
   boolean holdsVip(DaemonMember member) {
     try {
-      Path tables = Path.of("/proc", Long.toString(network.of(member).pid()), "net", "fib_trie");
+      Path tables =
+          Path.of("/proc", Long.toString(network.namespaceOf(member).pid()), "net", "fib_trie");
       return Files.readString(tables).contains(" " + VIP + "\n");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -162,7 +164,8 @@ public final class VipCluster implements AutoCloseable {
   /** Returns the client addresses in the member's xt_recent table. */
   List<String> recentAddresses(DaemonMember member) {
     try {
-      return Files.readAllLines(network.of(member).recentTablesDirectory().resolve(TABLE)).stream()
+      return Files.readAllLines(network.namespaceOf(member).recentTablesDirectory().resolve(TABLE))
+          .stream()
           .map(row -> row.split(" ")[0].substring("src=".length()))
           .toList();
     } catch (IOException e) {
@@ -229,9 +232,9 @@ public final class VipCluster implements AutoCloseable {
    * and no files from /run.
    */
   public void bootHost(DaemonMember member) throws Exception {
-    member.losePower();
+    member.simulatePowerLoss();
     keepalived(member).kill();
-    NetworkNamespace host = network.of(member);
+    NetworkNamespace host = network.namespaceOf(member);
     if (holdsVip(member)) {
       host.run("ip", "addr", "del", VIP + "/24", "dev", "eth0");
     }

@@ -74,7 +74,8 @@ class VipMovementTest {
     boolean follows = gate.equals(FOLLOW_VIP);
     String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
     String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
-    text = gate.equals("priority") ? KeepalivedExample.adaptToPriorityPromotionGate(text) : text;
+    text =
+        gate.equals("priority") ? KeepalivedExample.adaptTrackFileToLowerVrrpPriority(text) : text;
     text =
         heartbeat
             ? text
@@ -84,7 +85,7 @@ class VipMovementTest {
     cluster = balancers.cluster();
     balancers.start();
     awaitStableVipHolder().pound(VipCluster.FARM).generateTraffic("first-", SESSIONS);
-    cluster.awaitCount("http", VipCluster.FARM, SESSIONS);
+    cluster.awaitRecordCount("http", VipCluster.FARM, SESSIONS);
   }
 
   /** Waits until one member serves and no member has had a warning about the VIP for a while. */
@@ -230,7 +231,7 @@ class VipMovementTest {
     start("strict", true);
     DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);
-    NetworkNamespace host = balancers.network().of(standby);
+    NetworkNamespace host = balancers.network().namespaceOf(standby);
     assertVipRefusedUntilRepair(
         standby, "kill -9", any -> keepalived.kill(), any -> keepalived.start());
     assertVipRefusedUntilRepair(

@@ -77,7 +77,7 @@ class NewKindTest {
       assertThat(leader.status().orElseThrow().path("sessions").has("custom")).isFalse();
 
       Files.writeString(file(leader), LINES);
-      cluster.awaitCount("custom", "cellar", 2);
+      cluster.awaitRecordCount("custom", "cellar", 2);
       assertShownBySsyncdctl(follower);
       ExternalCommand.Result unknown = witness.runCtl("show", "custom");
       assertThat(unknown.exit()).isEqualTo(64);
@@ -96,7 +96,7 @@ class NewKindTest {
           "bob is forgotten", () -> !(lines(leader) + lines(follower)).contains("bob"));
       cluster.killAll();
       cluster.start().awaitLeader();
-      cluster.awaitCount("custom", "cellar", 1);
+      cluster.awaitRecordCount("custom", "cellar", 1);
 
       assertWrittenByNewLeader(cluster);
     }
@@ -122,7 +122,7 @@ class NewKindTest {
     cluster.awaitThat("the file is there again", () -> lines(next).equals("alice 10.0.0.1\n"));
 
     Files.writeString(file(next), "alice 10.0.0.9\ncarol 10.0.0.3\n");
-    cluster.awaitCount("custom", "cellar", 2);
+    cluster.awaitRecordCount("custom", "cellar", 2);
     next.runCtl("stop", "custom").assertSuccess();
     // The stop command returns once it is committed. The daemon stops reading the files afterwards,
     // so wait for that.

@@ -83,9 +83,9 @@ class ImportTest {
                   + "{\"kind\":\"recent\",\"scope\":\"T0\",\"count\":50},"
                   + "{\"kind\":\"recent\",\"scope\":\"T1\",\"count\":50}]");
       assertThat(report.path("notes").toString()).contains("no client arrived");
-      cluster.awaitCount("http", "f1", SESSIONS);
-      cluster.awaitCount("recent", "T0", ENTRIES / 2);
-      cluster.awaitCount("recent", "T1", ENTRIES / 2);
+      cluster.awaitRecordCount("http", "f1", SESSIONS);
+      cluster.awaitRecordCount("recent", "T0", ENTRIES / 2);
+      cluster.awaitRecordCount("recent", "T1", ENTRIES / 2);
     }
   }
 
@@ -98,23 +98,23 @@ class ImportTest {
       }
       try (BackgroundImport continuousImport =
           BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-        cluster.awaitCount("http", "f2", 50);
+        cluster.awaitRecordCount("http", "f2", 50);
         legacyMaster.putSession("f2", 0, 0, 0, "client-50", "10.0.0.1", now);
-        cluster.awaitCount("http", "f2", 51);
+        cluster.awaitRecordCount("http", "f2", 51);
         legacyMaster.deleteSession("f2", 0, 0, "client-0");
-        cluster.awaitCount("http", "f2", 50);
+        cluster.awaitRecordCount("http", "f2", 50);
         // Simulate a restart of the legacy master's Pound, which then holds only one new session.
         legacyMaster
             .clearFarmSessions("f2")
             .putSession("f2", 0, 0, 0, "client-51", "10.0.0.1", now);
-        cluster.awaitCount("http", "f2", 51);
+        cluster.awaitRecordCount("http", "f2", 51);
         int hellos = legacyMaster.receivedHelloFrameCount();
         legacyMaster.goOffline();
         cluster.awaitThat("a warning", () -> leader.hasWarning("import-disconnected"));
         legacyMaster.goOnline();
         cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
         legacyMaster.putSession("f2", 0, 0, 0, "client-52", "10.0.0.1", now);
-        cluster.awaitCount("http", "f2", 52);
+        cluster.awaitRecordCount("http", "f2", 52);
         cluster.awaitThat("no warning", () -> !leader.hasWarning("import-disconnected"));
 
         assertThat(leader.runCtl("import", legacyMaster.hostAndPort()).exit()).isEqualTo(75);
@@ -143,7 +143,7 @@ class ImportTest {
       for (int i = 0; i < 100; i++) {
         legacyMaster.putSession("f4", 0, 0, 0, "client-" + i, "10.0.0.1", now);
       }
-      cluster.awaitCount("http", "f4", 100);
+      cluster.awaitRecordCount("http", "f4", 100);
       assertThat(continuousImport.stopAndReadOutput()).contains("http f4: 100");
       // A new import must be able to start immediately after the previous one has stopped.
       leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
@@ -177,7 +177,7 @@ class ImportTest {
       legacyMaster.putSession("f3", 0, 0, 0, "", "10.0.0.1", now);
       try (BackgroundImport continuousImport =
           BackgroundImport.start(leader, legacyMaster.hostAndPort())) {
-        cluster.awaitCount("http", "f3", 1);
+        cluster.awaitRecordCount("http", "f3", 1);
         int hellos = legacyMaster.receivedHelloFrameCount();
         legacyMaster.broadcast("GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
         cluster.awaitThat("another hello", () -> legacyMaster.receivedHelloFrameCount() > hellos);
@@ -187,7 +187,7 @@ class ImportTest {
         assertThat(continuousImport.stopAndReadOutput())
             .contains("legacy master " + legacyMaster.hostAndPort());
       }
-      cluster.awaitCount("http", "f3", 1);
+      cluster.awaitRecordCount("http", "f3", 1);
     }
   }
 }

@@ -155,7 +155,7 @@ class LegacyControlSocketTest {
       legacyMaster.putSession("f1", 0, 0, 0, "alpha", BACKEND, 1795230000L);
       leader.runCtl("import", legacyMaster.hostAndPort()).assertSuccess();
     }
-    cluster.awaitCount("http", "f1", 1);
+    cluster.awaitRecordCount("http", "f1", 1);
     cluster.awaitThat(
         "the follower's Pound accepts the session",
         () -> follower.runCtl("write", "http").exit() == 0);

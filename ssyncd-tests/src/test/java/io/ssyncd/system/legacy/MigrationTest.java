@@ -188,7 +188,7 @@ class MigrationTest {
     stopImport();
     runStep("6. Turn lb1 into a member");
     cluster.awaitSessions("shop", SESSIONS + 20);
-    assertThat(cluster.running()).hasSize(3);
+    assertThat(cluster.runningMembers()).hasSize(3);
   }
 
   @Test

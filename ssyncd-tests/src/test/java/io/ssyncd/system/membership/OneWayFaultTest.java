@@ -49,7 +49,10 @@ class OneWayFaultTest {
     assumeTrue(NetworkNamespace.isPermitted(), "root makes network namespaces");
     network = BalancerNetwork.of(3);
     cluster =
-        ClusterSpec.inDirectory(dir).onHosts(network.hosts()).defaultElectionTimeout().build();
+        ClusterSpec.inDirectory(dir)
+            .onHosts(network.hosts())
+            .useProductionElectionTimeout()
+            .build();
     cluster.start().awaitLeader();
     awaitRecovery();
     recordRoles();
@@ -139,11 +142,11 @@ class OneWayFaultTest {
   private void block(DaemonMember member, String hook, String rule) throws Exception {
     log.info("{} gets the {} rule: {}", member.name(), hook, rule);
     String table = "table ip fault { chain rules { type filter hook %s priority 0; %s; }; }";
-    network.of(member).run("nft", table.formatted(hook, rule));
+    network.namespaceOf(member).run("nft", table.formatted(hook, rule));
   }
 
   private void unblock(DaemonMember member) throws Exception {
-    network.of(member).run("nft", "delete table ip fault");
+    network.namespaceOf(member).run("nft", "delete table ip fault");
     awaitRecovery();
   }
 

@@ -52,12 +52,12 @@ class PartitionTest {
     cluster =
         ClusterSpec.inDirectory(dir)
             .onHosts(network.hosts())
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm("f1", Farms.LONG_TTL)
             .build();
     clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
     cluster.startPounds().start().awaitLeader();
-    acknowledged.watch(cluster);
+    acknowledged.startCollectingCommittedKeys(cluster);
   }
 
   /**
@@ -85,10 +85,10 @@ class PartitionTest {
 
   /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
   private void awaitAcknowledged(DaemonMember member) {
-    long before = acknowledged.count(clients.keyPrefix(member));
+    long before = acknowledged.countKeysWithPrefix(clients.keyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
-        () -> acknowledged.count(clients.keyPrefix(member)) >= before + SOME);
+        () -> acknowledged.countKeysWithPrefix(clients.keyPrefix(member)) >= before + SOME);
   }
 
   private DaemonMember awaitSuccessor() {
@@ -97,7 +97,9 @@ class PartitionTest {
         () ->
             followers.stream()
                 .filter(
-                    one -> isIngesting(one) && acknowledged.count(clients.keyPrefix(one)) >= SOME)
+                    one ->
+                        isIngesting(one)
+                            && acknowledged.countKeysWithPrefix(clients.keyPrefix(one)) >= SOME)
                 .findFirst());
   }
 
@@ -117,11 +119,12 @@ class PartitionTest {
     clients.stop(leader);
     leader.pound("f1").generateTraffic("alone-", SOME);
     DaemonMember successor = awaitSuccessor();
-    assertThat(acknowledged.count("alone-")).isZero();
+    assertThat(acknowledged.countKeysWithPrefix("alone-")).isZero();
 
     network.reconnect(leader);
 
-    cluster.awaitThat("its sessions are merged", () -> acknowledged.count("alone-") == SOME);
+    cluster.awaitThat(
+        "its sessions are merged", () -> acknowledged.countKeysWithPrefix("alone-") == SOME);
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients))
         .isSameAs(successor);
   }

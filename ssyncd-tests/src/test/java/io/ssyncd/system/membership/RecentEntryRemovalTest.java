@@ -140,7 +140,7 @@ class RecentEntryRemovalTest {
     leader.kill();
     DaemonMember successor = cluster.awaitLeader();
     writeToBannedTable(successor, "-" + CLIENT);
-    cluster.awaitCount("recent", "BANNED", 0);
+    cluster.awaitRecordCount("recent", "BANNED", 0);
     assertThat(containsClient(leader, "BANNED")).isTrue();
 
     leader.start();
@@ -163,7 +163,7 @@ class RecentEntryRemovalTest {
             "it came back",
             () -> cluster.members().stream().anyMatch(member -> containsClient(member, table)))
         .until(() -> true);
-    cluster.awaitCount("recent", table, 0);
+    cluster.awaitRecordCount("recent", table, 0);
   }
 
   private void awaitEverywhere(String table, boolean present) {
@@ -176,7 +176,7 @@ class RecentEntryRemovalTest {
 
   private static boolean containsClient(DaemonMember member, String table) {
     try {
-      Path rows = network.of(member).recentTablesDirectory().resolve(table);
+      Path rows = network.namespaceOf(member).recentTablesDirectory().resolve(table);
       return Files.readString(rows).contains("src=" + CLIENT + " ");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -184,11 +184,12 @@ class RecentEntryRemovalTest {
   }
 
   private static void writeToBannedTable(DaemonMember member, String command) throws IOException {
-    Files.writeString(network.of(member).recentTablesDirectory().resolve("BANNED"), command + "\n");
+    Files.writeString(
+        network.namespaceOf(member).recentTablesDirectory().resolve("BANNED"), command + "\n");
   }
 
   private void knock(int port) throws Exception {
-    network.of(leader).run("bash", "-c", "echo > /dev/udp/" + CLIENT + "/" + port);
+    network.namespaceOf(leader).run("bash", "-c", "echo > /dev/udp/" + CLIENT + "/" + port);
   }
 
   /**
@@ -198,7 +199,7 @@ class RecentEntryRemovalTest {
   private static boolean isDropped(DaemonMember member, int port) throws Exception {
     String output =
         network
-            .of(member)
+            .namespaceOf(member)
             .run(
                 "bash",
                 "-c",

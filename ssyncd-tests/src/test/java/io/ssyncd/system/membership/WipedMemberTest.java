@@ -38,7 +38,7 @@ class WipedMemberTest {
   void wipedMemberCatchesUpWithHundredThousandSessions() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

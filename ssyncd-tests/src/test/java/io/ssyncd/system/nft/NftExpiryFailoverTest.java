@@ -87,10 +87,10 @@ class NftExpiryFailoverTest {
       List<String> idle = L4Farm.clientAddresses(MANY, 0);
       L4Farm.loadNftRules(first, writeElementsScript(idle));
       List<String> busy = L4Farm.clientAddresses(0, 200);
-      cluster.awaitCount("nft", IDLE, MANY);
+      cluster.awaitRecordCount("nft", IDLE, MANY);
       long until = System.nanoTime() + Duration.ofSeconds(15).toNanos();
       while (System.nanoTime() < until) {
-        farm.queryBackends(busy);
+        farm.queryBackendOfEachClient(busy);
       }
 
       leader.kill();

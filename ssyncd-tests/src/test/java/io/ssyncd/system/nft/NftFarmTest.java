@@ -79,10 +79,10 @@ class NftFarmTest {
 
     farm.assignVip(first);
     Map<String, String> before = requestFromAllClients();
-    assertThat(L4Farm.countMovedClients(before, requestFromAllClients())).isZero();
+    assertThat(L4Farm.countClientsWithChangedBackend(before, requestFromAllClients())).isZero();
     farm.releaseVip(first);
     farm.assignVip(second);
-    long moved = L4Farm.countMovedClients(before, requestFromAllClients());
+    long moved = L4Farm.countClientsWithChangedBackend(before, requestFromAllClients());
 
     log.info("{} of {} moved", moved, clients.size());
     assertThat(moved).isGreaterThan(clients.size() / 4);
@@ -120,8 +120,8 @@ class NftFarmTest {
     try (DaemonCluster cluster =
         startWithVipOnFirstBalancer(spec().addConfigLine(NftExample.section()))) {
       Map<String, String> before = requestFromAllClients();
-      cluster.awaitCount("nft", "inet shop clients4", 1000);
-      cluster.awaitCount("nft", "inet shop clients6", 200);
+      cluster.awaitRecordCount("nft", "inet shop clients4", 1000);
+      cluster.awaitRecordCount("nft", "inet shop clients6", 200);
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
@@ -153,8 +153,8 @@ class NftFarmTest {
             assertThat(NftExample.isReady(standby)).isFalse();
             return NftExample.isReady(cluster.member("lb1"));
           });
-      cluster.awaitCount("nft", "inet shop clients4", 1000);
-      cluster.awaitCount("nft", "inet shop clients6", 200);
+      cluster.awaitRecordCount("nft", "inet shop clients4", 1000);
+      cluster.awaitRecordCount("nft", "inet shop clients6", 200);
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
@@ -176,7 +176,7 @@ class NftFarmTest {
     String section = "nft { enabled = true, maps = [\"ip nftlb persist-*\"] }";
     try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec().addConfigLine(section))) {
       Map<String, String> before = requestFromAllClients();
-      cluster.awaitCount("nft", "ip nftlb persist-shop", 1000);
+      cluster.awaitRecordCount("nft", "ip nftlb persist-shop", 1000);
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
     }
   }
@@ -199,8 +199,8 @@ class NftFarmTest {
             .addConfigLine("nft." + NftExample.fromRecent());
     try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec)) {
       Map<String, String> before = requestFromAllClients();
-      cluster.awaitCount("recent", "_shop_0x200_sessions", 50);
-      cluster.awaitCount("recent", "_shop_0x201_sessions", 50);
+      cluster.awaitRecordCount("recent", "_shop_0x200_sessions", 50);
+      cluster.awaitRecordCount("recent", "_shop_0x201_sessions", 50);
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
 
       for (String table : List.of("mangle", "nat")) {
@@ -208,7 +208,7 @@ class NftFarmTest {
       }
       L4Farm.loadNftRules(iptablesBalancer, NftExample.RULES);
       cluster.start();
-      cluster.awaitCount("nft", "inet shop clients4", 100);
+      cluster.awaitRecordCount("nft", "inet shop clients4", 100);
       assertFailoverKeepsBackends(cluster, "lb2", "lb1", before);
     }
   }
@@ -224,7 +224,7 @@ class NftFarmTest {
   /** Starts a cluster in which lb1 holds the VIP and is the leader. */
   private DaemonCluster startWithVipOnFirstBalancer(ClusterSpec spec) throws Exception {
     DaemonCluster cluster = spec.build();
-    farm.assignVip(network.of(cluster.member("lb1")));
+    farm.assignVip(network.namespaceOf(cluster.member("lb1")));
     assertThat(cluster.start().awaitLeader().name()).isEqualTo("lb1");
     return cluster;
   }
@@ -242,12 +242,12 @@ class NftFarmTest {
     DaemonMember next = cluster.member(to);
     long began = System.nanoTime();
     last.kill();
-    farm.releaseVip(network.of(last));
+    farm.releaseVip(network.namespaceOf(last));
     cluster.awaitThat("the other may take the address", () -> NftExample.isReady(next));
-    farm.assignVip(network.of(next));
+    farm.assignVip(network.namespaceOf(next));
     long without = (System.nanoTime() - began) / 1_000_000;
 
-    long moved = L4Farm.countMovedClients(before, requestFromAllClients());
+    long moved = L4Farm.countClientsWithChangedBackend(before, requestFromAllClients());
 
     log.info("{} of {} moved, {} ms without a balancer", moved, clients.size(), without);
     assertThat(moved).isZero();
@@ -261,6 +261,6 @@ class NftFarmTest {
   private Map<String, String> requestFromAllClients() throws IOException {
     List<String> shuffled = new ArrayList<>(clients);
     Collections.shuffle(shuffled, random);
-    return farm.queryBackends(shuffled);
+    return farm.queryBackendOfEachClient(shuffled);
   }
 }

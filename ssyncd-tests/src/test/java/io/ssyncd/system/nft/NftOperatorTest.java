@@ -71,10 +71,12 @@ class NftOperatorTest {
   @BeforeEach
   void addClientElements() throws Exception {
     leader.runCtl("clear", "nft", "--yes").assertSuccess();
-    network.of(leader).run("nft", "add element", MAP, "{ 10.9.1.1 : 0x200, 10.9.1.2 : 0x201 }");
-    network.of(leader).run("nft", "add element", SET, "{ 10.9.1.1 }");
-    cluster.awaitCount("nft", MAP, 2);
-    cluster.awaitCount("nft", SET, 1);
+    network
+        .namespaceOf(leader)
+        .run("nft", "add element", MAP, "{ 10.9.1.1 : 0x200, 10.9.1.2 : 0x201 }");
+    network.namespaceOf(leader).run("nft", "add element", SET, "{ 10.9.1.1 }");
+    cluster.awaitRecordCount("nft", MAP, 2);
+    cluster.awaitRecordCount("nft", SET, 1);
   }
 
   @AfterAll
@@ -115,7 +117,7 @@ class NftOperatorTest {
 
   @Test
   void everyMemberReportsAStandbyThatLostItsNftablesRules() throws Exception {
-    network.of(follower).run("nft", "flush table inet shop");
+    network.namespaceOf(follower).run("nft", "flush table inet shop");
     try {
       for (DaemonMember member : cluster.members()) {
         cluster.awaitThat(
@@ -128,7 +130,7 @@ class NftOperatorTest {
       }
       assertThat(leader.runCtl("health").exit()).isEqualTo(1);
     } finally {
-      L4Farm.loadNftRules(network.of(follower), NftExample.RULES);
+      L4Farm.loadNftRules(network.namespaceOf(follower), NftExample.RULES);
     }
     for (DaemonMember member : cluster.members()) {
       cluster.awaitThat(member.name() + " is healthy", () -> member.runCtl("health").exit() == 0);
@@ -186,7 +188,7 @@ class NftOperatorTest {
     cluster.awaitThat(
         "all maps are empty",
         () -> cluster.members().stream().noneMatch(m -> kernelHasClient(m, "10.9.1.2")));
-    cluster.awaitCount("nft", MAP, 0);
+    cluster.awaitRecordCount("nft", MAP, 0);
   }
 
   @Test
@@ -204,19 +206,19 @@ class NftOperatorTest {
   void replicatesElementsAddedDuringPauseWhenReplicationResumes() throws Exception {
     assertThat(leader.runCtl("stop", "nft").assertSuccess().out())
         .isEqualTo("stopping nft sync service\n\n");
-    network.of(leader).run("nft", "add element", MAP, "{ 10.9.1.3 : 0x200 }");
+    network.namespaceOf(leader).run("nft", "add element", MAP, "{ 10.9.1.3 : 0x200 }");
     cluster.awaitThat(
         "who takes over does not write them", () -> follower.hasWarning("not-written"));
     assertThat(follower.runCtl("health").assertSuccess().out()).isEqualTo("healthy\n");
 
     leader.runCtl("start", "nft").assertSuccess();
-    cluster.awaitCount("nft", MAP, 3);
+    cluster.awaitRecordCount("nft", MAP, 3);
     assertThat(follower.hasWarning("not-written")).isFalse();
   }
 
   private static boolean kernelHasClient(DaemonMember member, String client) {
     try {
-      return network.of(member).run("nft", "list ruleset").contains(client + " expires");
+      return network.namespaceOf(member).run("nft", "list ruleset").contains(client + " expires");
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {

@@ -61,7 +61,7 @@ class HostileBytesTest {
 
   @AfterEach
   void assertClusterIsUnaffected() {
-    assertThat(cluster.running()).hasSize(3);
+    assertThat(cluster.runningMembers()).hasSize(3);
     assertThat(leader.runCtl("start", "http", "f9").assertSuccess().out())
         .contains("http farm added");
     cluster.awaitConvergence();

@@ -81,7 +81,7 @@ class NewServiceTest {
       awaitFileOnAllMembers(cluster, "all", "[anna]");
 
       Files.writeString(dir.resolve("lines-" + leader.name()).resolve("cellar"), "bob 10.0.0.2\n");
-      cluster.awaitCount("custom", "cellar", 1);
+      cluster.awaitRecordCount("custom", "cellar", 1);
       // A purge makes every member take a Raft snapshot.
       leader.runCtl("purge", "--key", "bob", "--yes").assertSuccess();
       awaitFileOnAllMembers(cluster, "snapshots", "[anna]");

@@ -63,7 +63,7 @@ final class SoakFaultInjector {
         victim.kill();
         // Killing a daemon can make its Pound stop sending session events. Eventually that would
         // affect every Pound.
-        cluster.restartPoundIfNoneSendsEvents(victim);
+        cluster.restartPoundIfAllPoundsStoppedEvents(victim);
         schedule(DEAD, victim::start);
       }
       case SUSPEND -> {
@@ -150,7 +150,7 @@ final class SoakFaultInjector {
         one.what.run();
       }
     }
-    if (due.isEmpty() && cluster.running().size() < cluster.members().size()) {
+    if (due.isEmpty() && cluster.runningMembers().size() < cluster.members().size()) {
       throw new AssertionError("a daemon ended by itself" + cluster.describe());
     }
   }

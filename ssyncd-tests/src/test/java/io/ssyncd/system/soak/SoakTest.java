@@ -77,7 +77,7 @@ class SoakTest {
     log.info("-Dssyncd.seed={} -Dssyncd.soak.minutes={}", SEED, LENGTH.toMinutes());
     cluster =
         ClusterSpec.inDirectory(dir)
-            .defaultElectionTimeout()
+            .useProductionElectionTimeout()
             .addFarm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
             .addFarm(SoakTraffic.MARKER_FARM, "2x86400")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
@@ -208,7 +208,8 @@ class SoakTest {
           return sessionCount(status, SoakTraffic.FARM)
               >= leader.pound(SoakTraffic.FARM).sessions().size();
         });
-    JsonNode equal = cluster.awaitCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
+    JsonNode equal =
+        cluster.awaitRecordCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
     log.info("all equal: {} {}", equal.path("sessions").path("http"), equal.path("digest"));
     assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
   }
@@ -226,6 +227,6 @@ class SoakTest {
                 assertThat(cluster.statuses())
                     .hasSameSizeAs(cluster.members())
                     .allMatch(status -> sessionCount(status, SoakTraffic.FARM) == 0));
-    cluster.awaitCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
+    cluster.awaitRecordCount("http", SoakTraffic.MARKER_FARM, traffic.markerCount());
   }
 }

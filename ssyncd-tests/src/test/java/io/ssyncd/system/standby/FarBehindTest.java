@@ -81,7 +81,7 @@ class FarBehindTest {
     leader.pound("f1").generateTraffic("upto-" + held + "-", AT_ONCE);
     held += AT_ONCE;
     cluster.awaitSessions("f1", held);
-    return cluster.running().stream()
+    return cluster.runningMembers().stream()
         .allMatch(
             one ->
                 newestSnapshotIndex(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));

@@ -64,8 +64,8 @@ class KernelTablesTest {
     leader = cluster.start().awaitLeader();
     cluster.awaitConvergence();
     leader.runCtl("clear", "recent").assertSuccess();
-    cluster.awaitCount("recent", "T4", 0);
-    cluster.awaitCount("recent", "T6", 0);
+    cluster.awaitRecordCount("recent", "T4", 0);
+    cluster.awaitRecordCount("recent", "T6", 0);
     for (String table : List.of("T4", "T6")) {
       cluster.awaitThat(
           "empty kernels",
@@ -87,7 +87,7 @@ class KernelTablesTest {
 
   @Test
   void entriesAddedByPacketsOrProcWritesReachTheNewLeadersKernel() throws Exception {
-    NetworkNamespace kernel = network.of(leader);
+    NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addAddress("198.51.100.7");
     kernel.addAddress("2001:db8::7");
     kernel.sendPackets("198.51.100.7", 2);
@@ -95,29 +95,30 @@ class KernelTablesTest {
     for (int i = 1; i <= MANY; i++) {
       Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+203.0.113." + i);
     }
-    cluster.awaitCount("recent", "T4", MANY + 1);
-    cluster.awaitCount("recent", "T6", 1);
+    cluster.awaitRecordCount("recent", "T4", MANY + 1);
+    cluster.awaitRecordCount("recent", "T6", 1);
     List<String> v4 = addresses(kernel, "T4");
 
     leader.kill();
 
     DaemonMember successor = cluster.awaitLeader();
-    NetworkNamespace successorKernel = network.of(successor);
+    NetworkNamespace successorKernel = network.namespaceOf(successor);
     assertThat(addresses(successorKernel, "T4")).containsExactlyInAnyOrderElementsOf(v4);
     assertThat(addresses(successorKernel, "T6"))
         .containsExactly("2001:0db8:0000:0000:0000:0000:0000:0007");
     assertThat(successor.status().orElseThrow().path("state").asText()).isEqualTo("INGESTING");
-    cluster.awaitCount("recent", "T4", MANY + 1);
+    cluster.awaitRecordCount("recent", "T4", MANY + 1);
     Files.writeString(successorKernel.recentTablesDirectory().resolve("T4"), "+203.0.113.200");
-    cluster.awaitCount("recent", "T4", MANY + 2);
+    cluster.awaitRecordCount("recent", "T4", MANY + 2);
   }
 
   @Test
   void writeCommandKeepsExistingXtRecentEntriesOnUnpatchedKernel() throws Exception {
-    Files.writeString(network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.1");
-    cluster.awaitCount("recent", "T4", 1);
+    Files.writeString(
+        network.namespaceOf(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.1");
+    cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);
-    NetworkNamespace kernel = network.of(follower);
+    NetworkNamespace kernel = network.namespaceOf(follower);
     Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+192.0.2.99");
     Files.writeString(kernel.recentTablesDirectory().resolve("T6"), "+2001:db8::99");
 
@@ -136,19 +137,20 @@ class KernelTablesTest {
   void writeCommandRestoresMissingKernelEntryOnFollowerExceptInDryRun() throws Exception {
     for (int i = 1; i <= MANY; i++) {
       Files.writeString(
-          network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113." + i + "\n");
+          network.namespaceOf(leader).recentTablesDirectory().resolve("T4"),
+          "+203.0.113." + i + "\n");
     }
-    cluster.awaitCount("recent", "T4", MANY);
+    cluster.awaitRecordCount("recent", "T4", MANY);
     DaemonMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
-    Path table = network.of(follower).recentTablesDirectory().resolve("T4");
+    Path table = network.namespaceOf(follower).recentTablesDirectory().resolve("T4");
     Files.writeString(table, "-203.0.113.7\n");
     Files.writeString(table, "+192.0.2.99\n");
 
     JsonNode dry =
         reportForTableT4(
             follower.runCtl("-o", "json", "write", "--dry-run", "recent").assertSuccess());
-    assertThat(addresses(network.of(follower), "T4")).doesNotContain("203.0.113.7");
+    assertThat(addresses(network.namespaceOf(follower), "T4")).doesNotContain("203.0.113.7");
     JsonNode written =
         reportForTableT4(follower.runCtl("-o", "json", "write", "recent").assertSuccess());
     JsonNode again =
@@ -159,7 +161,7 @@ class KernelTablesTest {
     assertThat(dry.path("extra").asInt()).isEqualTo(1);
     assertThat(written.path("applied").asInt()).isEqualTo(1);
     assertThat(written.path("mismatched").asInt()).isZero();
-    assertThat(addresses(network.of(follower), "T4"))
+    assertThat(addresses(network.namespaceOf(follower), "T4"))
         .hasSize(MANY + 1)
         .contains("203.0.113.7", "192.0.2.99");
     assertThat(again.path("applied").asInt()).isZero();
@@ -179,12 +181,13 @@ class KernelTablesTest {
   @Test
   void writeReportsMissingKernelTableAndWritesTheOtherTables() throws Exception {
     DaemonMember follower = cluster.followers().get(0);
-    network.of(leader).createRecentTable("OnlyHere", false);
+    network.namespaceOf(leader).createRecentTable("OnlyHere", false);
     Files.writeString(
-        network.of(leader).recentTablesDirectory().resolve("OnlyHere"), "+203.0.113.1");
-    Files.writeString(network.of(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.2");
-    cluster.awaitCount("recent", "OnlyHere", 1);
-    cluster.awaitCount("recent", "T4", 1);
+        network.namespaceOf(leader).recentTablesDirectory().resolve("OnlyHere"), "+203.0.113.1");
+    Files.writeString(
+        network.namespaceOf(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.2");
+    cluster.awaitRecordCount("recent", "OnlyHere", 1);
+    cluster.awaitRecordCount("recent", "T4", 1);
 
     ExternalCommand.Result text = follower.runCtl("write", "recent");
     ExternalCommand.Result json = follower.runCtl("-o", "json", "write", "recent");
@@ -198,16 +201,16 @@ class KernelTablesTest {
       boolean missing = scope.path("scope").asText().equals("OnlyHere");
       assertThat(scope.path("reasons").path("table-missing").asInt()).isEqualTo(missing ? 1 : 0);
     }
-    assertThat(addresses(network.of(follower), "T4")).containsExactly("203.0.113.2");
+    assertThat(addresses(network.namespaceOf(follower), "T4")).containsExactly("203.0.113.2");
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void xtRecentHitCountsDoNotReappearAfterClearCommand(boolean onTheLeader) throws Exception {
-    NetworkNamespace kernel = network.of(leader);
+    NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 5);
-    cluster.awaitCount("recent", "T4", 1);
+    cluster.awaitRecordCount("recent", "T4", 1);
     DaemonMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
 
@@ -222,15 +225,15 @@ class KernelTablesTest {
         () ->
             network.namespaces().stream()
                 .allMatch(balancer -> addresses(balancer, "T4").isEmpty()));
-    cluster.awaitCount("recent", "T4", 0);
+    cluster.awaitRecordCount("recent", "T4", 0);
 
     kernel.sendPackets("198.51.100.7", 1);
-    cluster.awaitCount("recent", "T4", 1);
+    cluster.awaitRecordCount("recent", "T4", 1);
     assertThat(hitCount(follower)).isEqualTo(1);
 
     leader.kill();
     DaemonMember successor = cluster.awaitLeader();
-    cluster.awaitCount("recent", "T4", 1);
+    cluster.awaitRecordCount("recent", "T4", 1);
     assertThat(hitCount(successor)).isEqualTo(1);
   }
 

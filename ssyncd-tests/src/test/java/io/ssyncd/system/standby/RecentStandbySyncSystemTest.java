@@ -71,7 +71,7 @@ class RecentStandbySyncSystemTest {
 
   @Test
   void standbySyncAppliesAddsAndDeletesSoPromotionWritesNothing() throws Exception {
-    NetworkNamespace kernel = network.of(leader);
+    NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addAddress("198.51.100.7");
     kernel.sendPackets("198.51.100.7", 2);
     for (int i = 1; i <= MANY; i++) {
@@ -86,7 +86,7 @@ class RecentStandbySyncSystemTest {
     assertThat(addresses(kernel, "T4")).contains("198.51.100.7").doesNotContain("203.0.113.1");
 
     DaemonMember follower = cluster.followers().get(0);
-    writeToRecentTable(network.of(follower), "+192.0.2.99");
+    writeToRecentTable(network.namespaceOf(follower), "+192.0.2.99");
     // Retry, because standby sync's once-a-minute scan may restore the deleted entry before the dry
     // run sees it.
     JsonNode dry =
@@ -112,15 +112,15 @@ class RecentStandbySyncSystemTest {
       assertThat(report.path("applied").asInt()).as("of %s", report).isZero();
       assertThat(report.path("refused").asInt()).as("of %s", report).isZero();
     }
-    writeToRecentTable(network.of(follower), "+203.0.113.200");
+    writeToRecentTable(network.namespaceOf(follower), "+203.0.113.200");
     cluster.awaitThat(
         "the old leader follows",
-        () -> addresses(network.of(leader), "T4").contains("203.0.113.200"));
+        () -> addresses(network.namespaceOf(leader), "T4").contains("203.0.113.200"));
   }
 
   private Optional<JsonNode> deleteEntryAndDryRun(DaemonMember follower, String address) {
     try {
-      writeToRecentTable(network.of(follower), "-" + address);
+      writeToRecentTable(network.namespaceOf(follower), "-" + address);
       JsonNode dry =
           WriteReportJson.of(follower.runCtl("-o", "json", "write", "--dry-run", "recent", "T4"));
       return dry.path("applied").asInt() == 1 ? Optional.of(dry) : Optional.empty();
@@ -130,7 +130,7 @@ class RecentStandbySyncSystemTest {
   }
 
   private void awaitInEveryKernel(int entries) {
-    cluster.awaitCount("recent", "T4", entries);
+    cluster.awaitRecordCount("recent", "T4", entries);
     cluster.awaitThat(
         "the same in every kernel",
         () ->
@@ -138,7 +138,7 @@ class RecentStandbySyncSystemTest {
                 .allMatch(
                     each ->
                         new TreeSet<>(addresses(each, "T4"))
-                            .equals(new TreeSet<>(addresses(network.of(leader), "T4")))));
+                            .equals(new TreeSet<>(addresses(network.namespaceOf(leader), "T4")))));
   }
 
   private static int lag(DaemonMember member) {

@@ -80,7 +80,7 @@ class ReleasedClusterTest {
   }
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.Releases#recorded")
+  @MethodSource("io.ssyncd.testkit.release.Releases#releasesWithRecordedData")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
     for (Feature feature : Feature.values()) {
@@ -159,7 +159,7 @@ class ReleasedClusterTest {
     List<JsonNode> generations = list(expected.required("generations"));
     Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
     String newest = generations.get(generations.size() - 1).path("name").asText();
-    testbed.awaitDatasetCopies(leader, newest);
+    testbed.awaitDatasetSnapshotReplicated(leader, newest);
     assertThat(TreeListing.of(testbed.datasetDirectory(leader))).isEqualTo(trees.get(newest));
     for (DaemonMember member : testbed.cluster().members()) {
       JsonNode status = TestbedRequests.datasetStatus(member);
@@ -181,7 +181,7 @@ class ReleasedClusterTest {
             .result()
             .path("generation")
             .asText();
-    testbed.awaitDatasetCopies(leader, next);
+    testbed.awaitDatasetSnapshotReplicated(leader, next);
     for (DaemonMember member : testbed.cluster().members()) {
       assertThat(testbed.listSnapshotTreesOnDisk(member, Set.of(next)))
           .containsEntry(next, TreeListing.of(testbed.datasetDirectory(leader)));

@@ -141,7 +141,7 @@ class SnapshotKillsTest {
     for (int kill = 1; kill <= KILLS; kill++) {
       DaemonMember by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
       DaemonMember observer =
-          cluster.running().stream().filter(one -> one != by).findFirst().orElseThrow();
+          cluster.runningMembers().stream().filter(one -> one != by).findFirst().orElseThrow();
       boolean broken =
           killDuringCommand(
               by,

@@ -62,14 +62,17 @@ public final class ConfiguredRecordKinds {
    * @throws IllegalArgumentException if no such kind is configured; the message lists the valid
    *     names
    */
-  public Kind parseKind(String word) {
+  public Kind parseKind(String kindName) {
     for (Kind kind : all.keySet()) {
-      if (kind.word().equals(word)) {
+      if (kind.word().equals(kindName)) {
         return kind;
       }
     }
     throw new IllegalArgumentException(
-        "the record kind must be " + joinKindNames(" or ") + ", not " + UntrustedText.quote(word));
+        "the record kind must be "
+            + joinKindNames(" or ")
+            + ", not "
+            + UntrustedText.quote(kindName));
   }
 
   /** Lists the configured record kinds for a message, such as "http, recent or nft". */

@@ -42,10 +42,10 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
 
   /** Returns the credentials of the peer of a Unix socket connection (SO_PEERCRED, see unix(7)). */
   public static ControlClientCredentials fromSocketPeer(
-      SocketChannel channel, ControlAccessRole socket) throws IOException {
+      SocketChannel channel, ControlAccessRole socketRole) throws IOException {
     String name = channel.getOption(ExtendedSocketOptions.SO_PEERCRED).user().getName();
     return new ControlClientCredentials(
-        name, isRootOrDaemonUser(name) ? ControlAccessRole.SECRETS : socket);
+        name, isRootOrDaemonUser(name) ? ControlAccessRole.SECRETS : socketRole);
   }
 
   /**

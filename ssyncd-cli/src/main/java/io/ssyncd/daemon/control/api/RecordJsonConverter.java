@@ -73,14 +73,14 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   public Fields serviceFields(SessionKey key) {
     Fields localFields = localView.part(key);
-    return localFields.isEmpty() ? storedServiceFields(key) : localFields;
+    return localFields.isEmpty() ? serviceFieldsFromReplicatedState(key) : localFields;
   }
 
   /**
    * Returns the listener and service fields as stored in the replicated state. Records with equal
    * fields belong to the same service.
    */
-  public Fields storedServiceFields(SessionKey key) {
+  public Fields serviceFieldsFromReplicatedState(SessionKey key) {
     EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
     return kind == null ? Fields.NONE : kind.partOf(key);
   }
@@ -92,11 +92,11 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
    */
   public Fields backendFields(SessionRecord record) {
     Fields localFields = localView.target(record);
-    return localFields.isEmpty() ? storedBackendFields(record) : localFields;
+    return localFields.isEmpty() ? backendFieldsFromReplicatedState(record) : localFields;
   }
 
   /** Returns the backend fields as stored in the replicated state. */
-  public Fields storedBackendFields(SessionRecord record) {
+  public Fields backendFieldsFromReplicatedState(SessionRecord record) {
     EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
     return kind == null ? Fields.NONE : kind.targetOf(record);
   }

@@ -149,17 +149,17 @@ public final class SecretRedactor {
    * Returns whether the search may report this session as a match. A secret session key is never
    * reported to an unauthorized client.
    *
-   * @param equal whether the search text equals the session key
+   * @param searchTextEqualsKey whether the search text equals the session key
    */
-  public boolean isMatchVisibleToClient(SessionKey key, boolean equal) {
+  public boolean isMatchVisibleToClient(SessionKey key, boolean searchTextEqualsKey) {
     // The response has a flag that tells the client that secret keys were excluded from the search.
     // Set the flag whether or not the secret key equals the search text. If only a match set the
     // flag, an unauthorized client could use it to confirm a guessed key.
-    if ((equal || !skipped) && isForbiddenToClient(key)) {
+    if ((searchTextEqualsKey || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;
     }
-    return equal;
+    return searchTextEqualsKey;
   }
 
   /** Returns whether a search skipped secret keys because the client lacks permission. */
@@ -179,7 +179,7 @@ public final class SecretRedactor {
    * the checksum with an opaque alias. The real checksum would let the client confirm a guessed
    * key. A checksum keeps the same alias until the daemon restarts.
    */
-  public UnaryOperator<String> digestFormatter(TableView table) {
+  public UnaryOperator<String> createChecksumRedactor(TableView table) {
     return hasKeysForbiddenToClient(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;
@@ -189,19 +189,19 @@ public final class SecretRedactor {
   boolean hasKeysForbiddenToClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
-            .anyMatch(scope -> farmOrTableHasKeyForbiddenToClient(scope, table));
+            .anyMatch(scope -> containsKeyThatClientMayNotSee(scope, table));
   }
 
   /**
    * Returns whether a farm, table or map contains a secret key that this client may not see. Checks
    * only one key per Pound service, because all sessions of a service have the same session type.
    */
-  private boolean farmOrTableHasKeyForbiddenToClient(Scope scope, TableView table) {
+  private boolean containsKeyThatClientMayNotSee(Scope scope, TableView table) {
     Set<Fields> checkedServices = new HashSet<>();
     Collection<SessionRecord> samples =
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
     for (SessionRecord record : samples) {
-      if (checkedServices.add(json.storedServiceFields(record.key()))
+      if (checkedServices.add(json.serviceFieldsFromReplicatedState(record.key()))
           && isForbiddenToClient(record.key())) {
         return true;
       }

@@ -52,13 +52,13 @@ record ChangeFilter(
         operations);
   }
 
-  private static String validateOperation(String word) {
-    if (!OPERATIONS.contains(word)) {
+  private static String validateOperation(String operation) {
+    if (!OPERATIONS.contains(operation)) {
       throw new IllegalArgumentException(
           "the change type must be put, delete, clear or restored, not "
-              + UntrustedText.quote(word));
+              + UntrustedText.quote(operation));
     }
-    return word;
+    return operation;
   }
 
   /** Returns whether a change to a single record matches this filter. */
@@ -82,7 +82,7 @@ record ChangeFilter(
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean matchesChangeOfAllRecords(String operation) {
+  boolean matchesOperationAffectingAllRecords(String operation) {
     return matchesOperation(operation);
   }
 

@@ -75,16 +75,16 @@ final class ChangeStream implements TableListener {
   }
 
   /**
-   * A queued change to the replicated state: either an applied log entry or, if {@code restored} is
-   * true, a snapshot that replaced the entire state.
+   * A queued change to the replicated state: either an applied log entry or, if {@code
+   * isSnapshotRestore} is true, a snapshot that replaced the entire state.
    */
-  private record QueuedStateChange(long index, @Nullable Entry entry, boolean restored) {
+  private record QueuedStateChange(long index, @Nullable Entry entry, boolean isSnapshotRestore) {
     static QueuedStateChange ofEntry(long index, @Nullable Entry entry) {
-      return new QueuedStateChange(index, entry, /* restored= */ false);
+      return new QueuedStateChange(index, entry, /* isSnapshotRestore= */ false);
     }
 
     static QueuedStateChange ofSnapshot(long index) {
-      return new QueuedStateChange(index, null, /* restored= */ true);
+      return new QueuedStateChange(index, null, /* isSnapshotRestore= */ true);
     }
 
     /**
@@ -106,11 +106,11 @@ final class ChangeStream implements TableListener {
     enqueue(QueuedStateChange.ofSnapshot(index));
   }
 
-  private void enqueue(QueuedStateChange applied) {
-    if (overrun || depth.addAndGet(applied.weightTowardsQueueLimit()) > MAX_QUEUED_CHANGES) {
+  private void enqueue(QueuedStateChange change) {
+    if (overrun || depth.addAndGet(change.weightTowardsQueueLimit()) > MAX_QUEUED_CHANGES) {
       overrun = true;
     } else {
-      queue.add(applied);
+      queue.add(change);
     }
   }
 
@@ -168,28 +168,28 @@ final class ChangeStream implements TableListener {
             + " changes behind; run the command again");
   }
 
-  private void sendMatchingChanges(QueuedStateChange applied, ControlResponse reply)
+  private void sendMatchingChanges(QueuedStateChange queuedChange, ControlResponse reply)
       throws IOException {
-    List<ObjectNode> changes = toJsonItems(applied);
+    List<ObjectNode> changes = toJsonItems(queuedChange);
     for (ObjectNode change : changes) {
-      reply.sendItem(change.put("index", applied.index()));
+      reply.sendItem(change.put("index", queuedChange.index()));
     }
     if (changes.isEmpty()) {
-      reply.sendItem(JSON.objectNode().put("index", applied.index()));
+      reply.sendItem(JSON.objectNode().put("index", queuedChange.index()));
     }
   }
 
-  private List<ObjectNode> toJsonItems(QueuedStateChange applied) {
-    if (applied.restored()) {
-      return filter.matchesChangeOfAllRecords("restored")
+  private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
+    if (queuedChange.isSnapshotRestore()) {
+      return filter.matchesOperationAffectingAllRecords("restored")
           ? List.of(newChangeItem("restored"))
           : List.of();
     }
-    List<Mutation> mutations = extractMutations(applied.entry());
+    List<Mutation> mutations = extractMutations(queuedChange.entry());
     if (!mutations.isEmpty()) {
       return mutations.stream().flatMap(this::mutationToJson).toList();
     }
-    if (applied.entry() instanceof Entry.Command command
+    if (queuedChange.entry() instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && !clear.equals(DropWatermark.NO_OP)) {
       Scope scope = clear.scope();
@@ -229,7 +229,7 @@ final class ChangeStream implements TableListener {
     return Stream.of(scope == null ? node : node.put("scope", scope));
   }
 
-  private static ObjectNode newChangeItem(String word) {
-    return JSON.objectNode().put("op", word);
+  private static ObjectNode newChangeItem(String operation) {
+    return JSON.objectNode().put("op", operation);
   }
 }

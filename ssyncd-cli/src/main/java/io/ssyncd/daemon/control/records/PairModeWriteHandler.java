@@ -70,7 +70,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       report = node.write(toLocalReplicaRequest(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? convertRefusalToSuccessIfPoundIsUpToDate(writeRequest, report)
+        ? reportSuccessIfPoundHasAllSessions(writeRequest, report)
         : report;
   }
 
@@ -111,8 +111,8 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport convertRefusalToSuccessIfPoundIsUpToDate(
-      WriteRequest writeRequest, WriteReport refused)
+  private WriteReport reportSuccessIfPoundHasAllSessions(
+      WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunRequestWithoutForce(writeRequest)).get();
     boolean same =
@@ -125,7 +125,7 @@ public final class PairModeWriteHandler implements ControlHandler {
             List.of(),
             "nothing was written, because the local Pound already has every session; the sessions"
                 + " are replicated from this Pound")
-        : refused;
+        : refusalReport;
   }
 
   private static WriteReport copyReportWithResultAndNote(

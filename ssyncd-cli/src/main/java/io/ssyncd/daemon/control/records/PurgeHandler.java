@@ -66,7 +66,8 @@ public final class PurgeHandler implements ControlHandler {
     List<Scope> undeletableScopes =
         dryRun
             ? List.of()
-            : findTablesThatKeepPurgedEntries(report, redactor.nonRedactingConverter().kinds());
+            : findKernelTablesWithoutDeleteSupport(
+                report, redactor.nonRedactingConverter().kinds());
     int done =
         undeletableScopes.isEmpty()
             ? onlySecretsSkipped ? ExitCode.NO_PERMISSION : ExitCode.OK
@@ -83,7 +84,7 @@ public final class PurgeHandler implements ControlHandler {
    * <p>Pound farms are not included, although Pound also keeps purged sessions until they expire.
    * The manual documents that limitation.
    */
-  private static List<Scope> findTablesThatKeepPurgedEntries(
+  private static List<Scope> findKernelTablesWithoutDeleteSupport(
       PurgeReport report, ConfiguredRecordKinds kinds) {
     return report.purged().keySet().stream()
         .filter(scope -> !scope.kind().isProxy())

@@ -41,22 +41,23 @@ final class RecordDisplayOrder {
   /**
    * A record together with the values by which it is sorted.
    *
-   * @param name the alias that is shown in place of a secret session key, or null if the key itself
-   *     is shown
+   * @param secretKeyAlias the alias that is shown in place of a secret session key, or null if the
+   *     key itself is shown
    * @param key the record's key, rewritten to identify the Pound service as the local pound.cfg
    *     does. Replicated keys may identify one service by name or by position, and would otherwise
    *     sort inconsistently.
    */
-  private record SortableRecord(@Nullable String name, SessionKey key, SessionRecord record)
+  private record SortableRecord(
+      @Nullable String secretKeyAlias, SessionKey key, SessionRecord record)
       implements Comparable<SortableRecord> {
     @Override
     public int compareTo(SortableRecord other) {
-      if (name == null || other.name == null) {
-        int order = Boolean.compare(name != null, other.name != null);
+      if (secretKeyAlias == null || other.secretKeyAlias == null) {
+        int order = Boolean.compare(secretKeyAlias != null, other.secretKeyAlias != null);
         order = order != 0 ? order : key.order(other.key);
         return order != 0 ? order : record.key().order(other.record.key());
       }
-      return name.compareTo(other.name);
+      return secretKeyAlias.compareTo(other.secretKeyAlias);
     }
   }
 
@@ -96,7 +97,8 @@ final class RecordDisplayOrder {
       SessionKey key = record.key();
       byStoredService
           .computeIfAbsent(
-              ServiceKey.of(key, json.storedServiceFields(key)), part -> new ArrayList<>())
+              ServiceKey.of(key, json.serviceFieldsFromReplicatedState(key)),
+              part -> new ArrayList<>())
           .add(record);
     }
     SortedMap<ServiceKey, List<SessionRecord>> parts = new TreeMap<>();

@@ -30,8 +30,8 @@ final class BackendSessionCounter {
           .thenComparing(
               Map.Entry.comparingByKey(
                   Comparator.comparing(BackendKey::scope)
-                      .thenComparing(BackendKey::part)
-                      .thenComparing(BackendKey::target)));
+                      .thenComparing(BackendKey::serviceFields)
+                      .thenComparing(BackendKey::backendFields)));
 
   private final Supplier<TableView> table;
   private final Supplier<RecordJsonConverter> json;
@@ -53,12 +53,12 @@ final class BackendSessionCounter {
    * The session counts of the backends.
    *
    * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
-   * @param more the number of omitted rows
+   * @param omittedRowCount the number of omitted rows
    */
-  record SessionCountsPerBackend(List<ObjectNode> rows, long more) {}
+  record SessionCountsPerBackend(List<ObjectNode> rows, long omittedRowCount) {}
 
   /** The key by which sessions are grouped: their farm or map, service and backend. */
-  private record BackendKey(Scope scope, Fields part, Fields target) {}
+  private record BackendKey(Scope scope, Fields serviceFields, Fields backendFields) {}
 
   /** The number of sessions of one backend, with one sample session that identifies the backend. */
   private static final class BackendSessionCount {
@@ -88,12 +88,12 @@ final class BackendSessionCounter {
     Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
       for (SessionRecord record : table.records(scope)) {
-        Fields target = json.storedBackendFields(record);
+        Fields target = json.backendFieldsFromReplicatedState(record);
         if (target.isEmpty()) {
           break; // Records of this kind have no backend, so skip the whole table.
         }
         counts.computeIfAbsent(
-                new BackendKey(scope, json.storedServiceFields(record.key()), target),
+                new BackendKey(scope, json.serviceFieldsFromReplicatedState(record.key()), target),
                 unused -> new BackendSessionCount(record))
             .sessions++;
       }
@@ -130,6 +130,6 @@ final class BackendSessionCounter {
     ObjectNode row = JsonNodeFactory.instance.objectNode();
     row.put("kind", backend.scope().kind().word()).put("scope", backend.scope().name());
     return RecordJsonConverter.putFields(
-        backend.target(), RecordJsonConverter.putFields(backend.part(), row));
+        backend.backendFields(), RecordJsonConverter.putFields(backend.serviceFields(), row));
   }
 }

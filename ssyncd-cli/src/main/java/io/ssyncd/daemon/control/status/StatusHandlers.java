@@ -44,7 +44,7 @@ public final class StatusHandlers {
     NodeStatus status = node.status();
     ObjectNode document = StatusJson.toJson(status);
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    document.put("digest", redactor.digestFormatter(node.table()).apply(status.digest()));
+    document.put("digest", redactor.createChecksumRedactor(node.table()).apply(status.digest()));
     document.put("cluster", node.cluster());
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));

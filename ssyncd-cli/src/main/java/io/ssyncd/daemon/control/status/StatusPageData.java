@@ -242,7 +242,7 @@ public final class StatusPageData {
    *       lag is unknown.
    * </ul>
    */
-  public Map<List<String>, Long> chartMetrics() {
+  public Map<List<String>, Long> currentChartValuesBySeries() {
     Map<List<String>, Long> all = new HashMap<>();
     List<MemberDetails> details = node.memberDetails();
     for (NodeStatus.MemberStatus member : node.status().members()) {

@@ -72,7 +72,7 @@ public final class TopHandler implements ControlHandler {
     BackendSessionCounter.SessionCountsPerBackend counts = backends.currentCounts();
     ArrayNode rows = document.putArray("backends");
     counts.rows().forEach(rows::add);
-    document.put("moreBackends", counts.more());
+    document.put("moreBackends", counts.omittedRowCount());
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     document.set("warnings", WarningsJson.encode(status.warnings()));
     reply.sendResult(StatusJson.exitCode(status), document);

@@ -42,7 +42,7 @@ class BackendSessionCounterTest {
 
     BackendSessionCounter.SessionCountsPerBackend now = counts.currentCounts();
 
-    assertThat(now.more()).isZero();
+    assertThat(now.omittedRowCount()).isZero();
     assertThat(now.rows())
         .map(row -> row.path("scope").asText() + " " + row.path("address") + row.path("sessions"))
         .containsExactly("f1 \"10.0.0.1\"2", "f1 \"10.0.0.0\"1", "f2 \"10.0.0.0\"1");
@@ -55,7 +55,7 @@ class BackendSessionCounterTest {
     }
 
     assertThat(counts.currentCounts().rows()).hasSize(BackendSessionCounter.MAX_ROWS);
-    assertThat(counts.currentCounts().more()).isEqualTo(3);
+    assertThat(counts.currentCounts().omittedRowCount()).isEqualTo(3);
   }
 
   @Test

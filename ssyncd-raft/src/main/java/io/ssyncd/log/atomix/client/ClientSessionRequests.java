@@ -66,13 +66,14 @@ public final class ClientSessionRequests {
    * Keeps a Raft client session alive. The request also tells the leader the next command sequence
    * number, and releases the cached results of earlier commands.
    *
-   * @param done the sequence number of the last completed command
+   * @param lastCompletedSequenceNumber the sequence number of the last completed command
    */
-  CompletableFuture<ProposalResponse> sendKeepAlive(long clientSessionId, long done) {
+  CompletableFuture<ProposalResponse> sendKeepAlive(
+      long clientSessionId, long lastCompletedSequenceNumber) {
     KeepAliveRequest request =
         KeepAliveRequest.builder()
             .withSessionIds(new long[] {clientSessionId})
-            .withCommandSequences(new long[] {done})
+            .withCommandSequences(new long[] {lastCompletedSequenceNumber})
             .withEventIndexes(new long[] {clientSessionId})
             .build();
     return mapResponse(

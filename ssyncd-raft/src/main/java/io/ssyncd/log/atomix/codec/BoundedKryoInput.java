@@ -83,7 +83,7 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void deductFromLengthBudget(long elements) {
+  private void checkAndCountDeclaredLength(long elements) {
     remainingBudget = Math.min(remainingBudget, limit - position);
     if (elements < 0 || elements > remainingBudget) {
       throw new KryoException(
@@ -101,7 +101,7 @@ final class BoundedKryoInput extends Input {
     int start = position;
     int length = fourByteLength ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
-    deductFromLengthBudget(length == 0 ? 0 : length - 1L);
+    checkAndCountDeclaredLength(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
@@ -114,7 +114,7 @@ final class BoundedKryoInput extends Input {
       // Validate the string's declared length, rounded down. Kryo stores the character count plus
       // one, with the low six bits in the first byte and the higher bits in the varint that is read
       // here.
-      deductFromLengthBudget(((long) readVarInt(true) << 6) - 1);
+      checkAndCountDeclaredLength(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();

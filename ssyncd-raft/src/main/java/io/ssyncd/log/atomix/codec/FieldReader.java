@@ -55,16 +55,16 @@ public final class FieldReader {
   }
 
   /** Reads a one-byte ordinal, and returns the array element at that position. */
-  public <T> T readEnum(T[] all) {
+  public <T> T readEnum(T[] enumConstants) {
     int ordinal = readU8();
-    if (ordinal >= all.length) {
+    if (ordinal >= enumConstants.length) {
       throw malformedException(
           "has the code "
               + ordinal
               + " in a field whose highest valid code is "
-              + (all.length - 1));
+              + (enumConstants.length - 1));
     }
-    return all[ordinal];
+    return enumConstants[ordinal];
   }
 
   byte[] readBytes(int length) {

@@ -69,17 +69,17 @@ public final class AckLedger implements AutoCloseable {
   /**
    * Records a higher acknowledged index.
    *
-   * @param durably whether the log is synced up to that index, in which case this file is synced
-   *     too
+   * @param isLogSynced whether the log is synced up to that index, in which case this file is
+   *     synced too
    */
-  public synchronized void raiseAcknowledgedIndex(long toTerm, long toIndex, boolean durably)
+  public synchronized void raiseAcknowledgedIndex(long toTerm, long toIndex, boolean isLogSynced)
       throws IOException {
-    if (toIndex > index || (durably && !durable && toIndex == index)) {
+    if (toIndex > index || (isLogSynced && !durable && toIndex == index)) {
       write(
           toTerm,
           toIndex,
-          durably,
-          durably ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
+          isLogSynced,
+          isLogSynced ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
     }
   }
 

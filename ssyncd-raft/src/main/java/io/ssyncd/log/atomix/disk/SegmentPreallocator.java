@@ -103,7 +103,7 @@ public final class SegmentPreallocator implements AutoCloseable {
     return from;
   }
 
-  private void openSegment(long newSegmentNumber, Path file, long endsAt) throws IOException {
+  private void openSegment(long newSegmentNumber, Path file, long endOffset) throws IOException {
     close();
     // Remove the group and other permissions from the segment file, because Atomix creates it
     // world-readable.
@@ -112,8 +112,8 @@ public final class SegmentPreallocator implements AutoCloseable {
     FileChannel opened = FileChannel.open(file, StandardOpenOption.WRITE);
     channel = opened;
     segmentBytes = opened.size();
-    position = endsAt;
-    zeroedTo = endsAt;
+    position = endOffset;
+    zeroedTo = endOffset;
     // Sync the directory now, so that the segment file survives a power failure. The regular log
     // sync cannot be relied on for this: it skips the directory if a new segment reuses the name of
     // a deleted one.
@@ -131,13 +131,13 @@ public final class SegmentPreallocator implements AutoCloseable {
     }
   }
 
-  private void writeZerosUpToOffset(long to) throws IOException {
+  private void writeZerosUpToOffset(long endOffset) throws IOException {
     FileChannel openChannel = channel;
     if (openChannel == null) {
       throw new IOException("the Raft log in " + directory + " is closed");
     }
-    while (zeroedTo < to) {
-      zeros.clear().limit((int) Math.min(PAGE_BYTES, to - zeroedTo));
+    while (zeroedTo < endOffset) {
+      zeros.clear().limit((int) Math.min(PAGE_BYTES, endOffset - zeroedTo));
       zeroedTo += openChannel.write(zeros, zeroedTo);
     }
   }

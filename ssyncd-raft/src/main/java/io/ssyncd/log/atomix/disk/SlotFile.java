@@ -51,13 +51,13 @@ public final class SlotFile implements AutoCloseable {
   /**
    * Opens the file, and creates it if it is missing.
    *
-   * @param first the initial value of a newly created file
+   * @param initialValue the initial value of a newly created file
    * @throws LogRefusedException if the file cannot be opened or both slots are corrupt
    */
-  public static SlotFile open(Path file, byte[] first) throws LogRefusedException {
+  public static SlotFile open(Path file, byte[] initialValue) throws LogRefusedException {
     try {
       if (Files.notExists(file)) {
-        create(file, first);
+        create(file, initialValue);
       }
       FileChannel channel =
           FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
@@ -68,7 +68,7 @@ public final class SlotFile implements AutoCloseable {
             file
                 + " is damaged: both copies of its contents are unreadable. This member cannot"
                 + " start without the record of its votes and acknowledgements. "
-                + RejoinInstructions.formatForLogDirectory(directoryOf(file)));
+                + RejoinInstructions.formatRecoverySteps(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
     } catch (IOException e) {
@@ -80,10 +80,10 @@ public final class SlotFile implements AutoCloseable {
    * Creates the file under a temporary name and renames it, so that the final file always has a
    * valid slot.
    */
-  private static void create(Path file, byte[] first) throws IOException {
+  private static void create(Path file, byte[] initialValue) throws IOException {
     Path next = file.resolveSibling(file.getFileName() + ".next");
     ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
-    bytes.put(encode(1, first));
+    bytes.put(encode(1, initialValue));
     AtomicFile.replace(file, next, bytes.array(), AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
   }
 
@@ -172,14 +172,14 @@ public final class SlotFile implements AutoCloseable {
    * @throws IOException if the write fails, in which case the file may hold either the old or the
    *     new value
    */
-  void write(byte[] next, SlotSyncPolicy durability) throws IOException {
+  void write(byte[] newValue, SlotSyncPolicy durability) throws IOException {
     long number = sequence + 1;
-    writeFully(channel, encode(number, next), number % 2 == 0 ? SLOT_BYTES : 0);
+    writeFully(channel, encode(number, newValue), number % 2 == 0 ? SLOT_BYTES : 0);
     if (durability == SlotSyncPolicy.SYNCED) {
       channel.force(false);
     }
     sequence = number;
-    record = next.clone();
+    record = newValue.clone();
   }
 
   @Override

@@ -49,7 +49,7 @@ public record VoteAndAckFiles(VoteLedger votes, AckLedger acks) implements AutoC
             directory.resolve(name)
                 + " is missing although a Raft log exists. This member cannot start without the"
                 + " record of its votes and acknowledgements. "
-                + RejoinInstructions.formatForLogDirectory(directory));
+                + RejoinInstructions.formatRecoverySteps(directory));
       }
     } catch (IOException e) {
       throw new LogRefusedException(

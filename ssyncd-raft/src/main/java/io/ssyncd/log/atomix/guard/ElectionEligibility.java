@@ -80,7 +80,7 @@ public final class ElectionEligibility {
     return staleResponses;
   }
 
-  SuccessorCatchUpWaiter transferCatchUp() {
+  SuccessorCatchUpWaiter successorCatchUpWaiter() {
     return transferCatchUp;
   }
 

@@ -142,17 +142,17 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.poll(member, request)
-        : failBlockedRequest();
+        : newRequestBlockedFailure();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.vote(member, request)
-        : failBlockedRequest();
+        : newRequestBlockedFailure();
   }
 
-  private static <T> CompletableFuture<T> failBlockedRequest() {
+  private static <T> CompletableFuture<T> newRequestBlockedFailure() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
             "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
@@ -242,7 +242,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                                             requireElectionEligibility()
                                                 .reconcileAndPersistConfiguration(
                                                     request, raftResponse))
-                                : failBlockedRequest())));
+                                : newRequestBlockedFailure())));
   }
 
   @Override
@@ -263,7 +263,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(allowed -> allowed ? handler.apply(request) : failBlockedRequest());
+        .thenCompose(allowed -> allowed ? handler.apply(request) : newRequestBlockedFailure());
   }
 
   @Override
@@ -274,7 +274,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                 requireElectionEligibility()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
-                        allowed -> allowed ? handler.apply(request) : failBlockedRequest())));
+                        allowed -> allowed ? handler.apply(request) : newRequestBlockedFailure())));
   }
 
   @Override
@@ -284,7 +284,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
         rejectUntilJoined(
             request ->
                 requireElectionEligibility()
-                    .transferCatchUp()
+                    .successorCatchUpWaiter()
                     .awaitCatchUp(request.member())
                     .thenCompose(
                         allowed ->
@@ -318,7 +318,7 @@ public final class GuardedProtocol extends ForwardingServerProtocol {
                     .stepDownUnlessLeaderTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
-                            termAccepted ? handler.apply(request) : failBlockedRequest())
+                            termAccepted ? handler.apply(request) : newRequestBlockedFailure())
                     .whenComplete(
                         (raftResponse, error) -> {
                           if (error == null && isOk(raftResponse)) {

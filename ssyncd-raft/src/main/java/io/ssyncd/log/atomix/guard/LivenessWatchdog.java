@@ -65,7 +65,7 @@ public final class LivenessWatchdog {
     }
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
-    if (contactTimer.updateAndCheckExpired(hasContactOrIsNotFollower, now)
+    if (contactTimer.recordContactAndCheckTimeout(hasContactOrIsNotFollower, now)
         && isAtomixStillCatchingUpAfterRestart()
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);

@@ -60,28 +60,31 @@ final class InboundConnectionLimiter {
     return silent.remove(channel) ? addAndEvictIfFull(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addAndEvictIfFull(Channel channel, List<Channel> stage) {
+  private synchronized @Nullable Channel addAndEvictIfFull(
+      Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
-    if (stage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
+    if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
       Map<String, Long> byAddress =
-          stage.stream()
+          connectionsInSameStage.stream()
               .collect(
                   Collectors.groupingBy(
                       InboundConnectionLimiter::remoteAddressText, Collectors.counting()));
       Long highestCount = Collections.max(byAddress.values());
       List<Channel> oldestFirst =
-          stage.stream()
+          connectionsInSameStage.stream()
               .filter(one -> highestCount.equals(byAddress.get(remoteAddressText(one))))
               .toList();
       // Among connections that have sent nothing, evict the oldest, because a real member sends
       // data immediately. Among connections in the handshake, evict a random one, because a real
       // member may have a slow handshake.
       int victimIndex =
-          stage == silent ? 0 : ThreadLocalRandom.current().nextInt(oldestFirst.size());
+          connectionsInSameStage == silent
+              ? 0
+              : ThreadLocalRandom.current().nextInt(oldestFirst.size());
       evicted = oldestFirst.get(victimIndex);
-      stage.remove(evicted);
+      connectionsInSameStage.remove(evicted);
     }
-    stage.add(channel);
+    connectionsInSameStage.add(channel);
     return evicted;
   }
 

@@ -293,12 +293,12 @@ final class OutboundConnection {
             .schedule(() -> Channels.close(previousChannel), DRAIN_MILLIS, TimeUnit.MILLISECONDS);
   }
 
-  private void write(Channel open, PendingRequest request) {
+  private void write(Channel openChannel, PendingRequest request) {
     if (!request.written().compareAndSet(false, true)
         || !partitionFilter.allowsMessage(identity.self(), peerName)) {
       return;
     }
-    if (!open.isWritable()) {
+    if (!openChannel.isWritable()) {
       counters.droppedMessages.increment();
       pending.fail(
           request,
@@ -306,7 +306,7 @@ final class OutboundConnection {
               "the send buffer of the connection to " + peerName + " is full"));
       return;
     }
-    var unused = open.writeAndFlush(request.frame().encode(open.alloc()));
+    var unused = openChannel.writeAndFlush(request.frame().encode(openChannel.alloc()));
   }
 
   /**

@@ -87,26 +87,27 @@ final class PeerAddressAllowlist {
     }
   }
 
-  private Map<String, Set<InetAddress>> resolveHosts(LookupMode resolve) {
+  private Map<String, Set<InetAddress>> resolveHosts(LookupMode lookupMode) {
     Map<String, Set<InetAddress>> found = new HashMap<>();
     for (TransportIdentity.MemberEndpoint member : addressBook.members().values()) {
       String host = member.host();
       Set<InetAddress> last = resolvedHosts.getOrDefault(host, Set.of());
       found.put(
           host,
-          resolve == LookupMode.ALL || NUMERIC.matcher(host).matches()
+          lookupMode == LookupMode.ALL || NUMERIC.matcher(host).matches()
               ? resolveOrUseLastKnown(host, last)
               : last);
     }
     return Map.copyOf(found);
   }
 
-  private static Set<InetAddress> resolveOrUseLastKnown(String host, Set<InetAddress> last) {
+  private static Set<InetAddress> resolveOrUseLastKnown(
+      String host, Set<InetAddress> lastKnownAddresses) {
     try {
       return Set.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
       log.debug("Cannot resolve {}. Keeping its last known addresses.", host, e);
-      return last;
+      return lastKnownAddresses;
     }
   }
 

@@ -57,10 +57,10 @@ public final class Tls {
   /**
    * The credentials and TLS contexts that are currently in use.
    *
-   * @param generation incremented at each certificate reload
+   * @param reloadCount incremented at each certificate reload
    */
   private record ActiveContexts(
-      Credentials credentials, SslContext server, SslContext client, long generation) {}
+      Credentials credentials, SslContext server, SslContext client, long reloadCount) {}
 
   /**
    * Loads the certificate, key and CA files.
@@ -83,7 +83,7 @@ public final class Tls {
         active.credentials.validUntil());
   }
 
-  private ActiveContexts loadContexts(long generation) throws CredentialsException {
+  private ActiveContexts loadContexts(long reloadCount) throws CredentialsException {
     Credentials credentials = Credentials.load(files, self);
     X509Certificate[] chain = credentials.chain().toArray(X509Certificate[]::new);
     try {
@@ -99,7 +99,7 @@ public final class Tls {
                   // certificates name members and not hosts.
                   null)
               .build(),
-          generation);
+          reloadCount);
     } catch (SSLException e) {
       throw new IllegalStateException(
           "Java's TLS implementation rejected a certificate or key that had passed ssyncd's own"
@@ -152,7 +152,7 @@ public final class Tls {
 
   /** Returns a counter that is incremented at each certificate reload. */
   long certificateReloadCount() {
-    return active.generation;
+    return active.reloadCount;
   }
 
   /**
@@ -165,7 +165,7 @@ public final class Tls {
       return;
     }
     try {
-      active = loadContexts(active.generation + 1);
+      active = loadContexts(active.reloadCount + 1);
       processedFingerprint = currentFingerprint;
       failure = null;
       counters.tlsRenewals.increment();

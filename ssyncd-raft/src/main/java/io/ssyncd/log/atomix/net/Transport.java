@@ -197,7 +197,7 @@ public final class Transport {
    * null if no peer's latest handshake response was such a rejection.
    */
   public @Nullable String notAMemberRejectionMessage() {
-    return rejections.describeFirstRejection();
+    return rejections.describeOnePeerRejection();
   }
 
   /** Returns why there is no connection to the member, or null if it is connected or unknown. */
@@ -364,8 +364,8 @@ public final class Transport {
   }
 
   /** Starts accepting join requests from non-members, which are rejected until this is called. */
-  public void enableJoinRequests(JoinService to) {
-    joinService = to;
+  public void enableJoinRequests(JoinService joinRequestHandler) {
+    joinService = joinRequestHandler;
   }
 
   /** Removes the handler for incoming requests with this subject. */

@@ -28,19 +28,23 @@ final class ClockSamples {
   /**
    * Adds a clock sample. All times are in microseconds.
    *
-   * @param sent the local monotonic time when the request was sent
-   * @param received the remote wall-clock time when the request arrived
-   * @param responded the remote wall-clock time when the response was sent
-   * @param returned the local monotonic time when the response arrived
+   * @param requestSentTime the local monotonic time when the request was sent
+   * @param peerReceivedTime the remote wall-clock time when the request arrived
+   * @param peerRespondedTime the remote wall-clock time when the response was sent
+   * @param responseReceivedTime the local monotonic time when the response arrived
    */
-  void add(long sent, long received, long responded, long returned) {
-    long delay = returned - sent - (responded - received);
+  void add(
+      long requestSentTime,
+      long peerReceivedTime,
+      long peerRespondedTime,
+      long responseReceivedTime) {
+    long delay = responseReceivedTime - requestSentTime - (peerRespondedTime - peerReceivedTime);
     if (delay < 0) {
       // A negative round-trip time means that the remote clock was stepped during the exchange.
       return;
     }
     // This is NTP's clock offset formula, rearranged so that no intermediate sum can overflow.
-    long offset = received - sent - delay / 2;
+    long offset = peerReceivedTime - requestSentTime - delay / 2;
     if (count > 0) {
       int best = indexOfSampleWithShortestRoundTrip();
       long deviation = Math.abs(offset - offsets[best]);

@@ -41,10 +41,10 @@ public record ClusterInfo(
    * @param index the index of the configuration's log entry
    * @param term the term of that entry
    * @param time the timestamp of that entry, in milliseconds since 1970
-   * @param types the Atomix member type of each member, by name
+   * @param memberTypes the Atomix member type of each member, by name
    */
   public record RaftConfiguration(
-      long index, long term, long time, Map<String, RaftMember.Type> types) {
+      long index, long term, long time, Map<String, RaftMember.Type> memberTypes) {
     public static final RaftConfiguration NONE = new RaftConfiguration(0, 0, 1, Map.of());
 
     public static RaftConfiguration of(Configuration configuration) {
@@ -58,7 +58,7 @@ public record ClusterInfo(
 
     public Configuration toConfiguration() {
       List<RaftMember> members = new ArrayList<>();
-      types.forEach(
+      memberTypes.forEach(
           (name, type) ->
               members.add(
                   new DefaultRaftMember(MemberId.from(name), type, Instant.ofEpochMilli(time))));
@@ -66,11 +66,11 @@ public record ClusterInfo(
     }
 
     public boolean isVoter(String name) {
-      return types.get(name) == RaftMember.Type.ACTIVE;
+      return memberTypes.get(name) == RaftMember.Type.ACTIVE;
     }
 
     public List<String> voters() {
-      return types.keySet().stream().filter(this::isVoter).toList();
+      return memberTypes.keySet().stream().filter(this::isVoter).toList();
     }
   }
 
@@ -80,8 +80,8 @@ public record ClusterInfo(
     to.writeI64(configuration.index())
         .writeI64(configuration.term())
         .writeI64(configuration.time());
-    to.writeU8(configuration.types().size());
-    configuration.types().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
+    to.writeU8(configuration.memberTypes().size());
+    configuration.memberTypes().forEach((name, type) -> to.writeName(name).writeU8(type.ordinal()));
     return to.writeBytes(memberList.encode()).toByteArray();
   }
 

@@ -111,14 +111,14 @@ public final class LeadershipTakeover {
   }
 
   private CompletableFuture<Void> standForElection(
-      RaftMember before, TransferResponse response, long deadlineNanos) {
+      RaftMember previousLeader, TransferResponse response, long deadlineNanos) {
     if (response.status() != RaftResponse.Status.OK) {
       return failWithLogUnavailable(
-          before.memberId() + " remains the leader: " + describeError(response.error()));
+          previousLeader.memberId() + " remains the leader: " + describeError(response.error()));
     }
-    steppedDownLeader = before.memberId();
+    steppedDownLeader = previousLeader.memberId();
     RaftMember now = context.getLeader();
-    if (now != null && !now.memberId().equals(before.memberId())) {
+    if (now != null && !now.memberId().equals(previousLeader.memberId())) {
       return failWithLogUnavailable(now.memberId() + " is now the leader");
     }
     if (context.getRole() != RaftServer.Role.FOLLOWER) {

@@ -2,7 +2,7 @@ package io.ssyncd.log.atomix.server;
 
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
@@ -15,7 +15,7 @@ public final class LogListenerNotifier {
 
   private final LogListener listener;
   private final ExecutorService thread;
-  private RaftView lastNotified = RaftView.NONE;
+  private RaftRoleLeaderAndTerm lastNotified = RaftRoleLeaderAndTerm.NONE;
 
   public LogListenerNotifier(LogListener listener, ExecutorService thread) {
     this.listener = listener;
@@ -26,7 +26,7 @@ public final class LogListenerNotifier {
    * Notifies the listener if the role, leader or term differs from the previous call. May be called
    * from any thread.
    */
-  public void onViewChanged(RaftView current) {
+  public void onViewChanged(RaftRoleLeaderAndTerm current) {
     execute(() -> notifyChanges(current));
   }
 
@@ -34,8 +34,8 @@ public final class LogListenerNotifier {
     execute(() -> listener.halted(reason));
   }
 
-  private void notifyChanges(RaftView current) {
-    RaftView before = lastNotified;
+  private void notifyChanges(RaftRoleLeaderAndTerm current) {
+    RaftRoleLeaderAndTerm before = lastNotified;
     lastNotified = current;
     boolean isLeader = current.role() == Role.LEADER;
     if (current.role() != before.role() || isLeader && current.term() != before.term()) {

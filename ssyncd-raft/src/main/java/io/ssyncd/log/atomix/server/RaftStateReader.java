@@ -5,7 +5,7 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import java.util.List;
 import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.BooleanSupplier;
@@ -31,10 +31,11 @@ public final class RaftStateReader {
   }
 
   /** Returns the current role, leader and term. Must be called on the Raft thread. */
-  public RaftView readView() {
+  public RaftRoleLeaderAndTerm readView() {
     RaftMember leader = context.getLeader();
     String name = leader == null ? null : leader.memberId().id();
-    return new RaftView(toPublicRole(context.getRole(), name), name, context.getTerm());
+    return new RaftRoleLeaderAndTerm(
+        toPublicRole(context.getRole(), name), name, context.getTerm());
   }
 
   /**

@@ -33,19 +33,19 @@ public final class SnapshotFrame {
   private SnapshotFrame() {}
 
   /** Writes the header with the last index that the state machine has applied. */
-  static void writeHeader(BufferOutput<?> to, long lastIndex) {
+  static void writeHeader(BufferOutput<?> to, long lastAppliedIndex) {
     to.writeInt(MAGIC);
     to.writeInt(VERSION);
-    to.writeLong(lastIndex);
+    to.writeLong(lastAppliedIndex);
   }
 
   /**
    * The decoded header of a snapshot.
    *
-   * @param hasMembers whether the payload starts with the member list
-   * @param lastIndex the last index that the state machine had applied
+   * @param hasMemberList whether the payload starts with the member list
+   * @param lastAppliedIndex the last index that the state machine had applied
    */
-  public record Header(boolean hasMembers, long lastIndex) {}
+  public record Header(boolean hasMemberList, long lastAppliedIndex) {}
 
   /** Reads the header, and validates its magic number and version. */
   public static Header readHeader(BufferInput<?> from) throws IOException {

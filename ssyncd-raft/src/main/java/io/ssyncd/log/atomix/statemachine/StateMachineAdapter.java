@@ -103,13 +103,13 @@ public final class StateMachineAdapter {
    * Returns a point-in-time copy of the state without writing it, so that another thread can write
    * the snapshot file later.
    *
-   * @param snapshot asks Atomix for a snapshot on the state machine's thread, which makes Atomix
-   *     call {@link #writeOrCaptureSnapshot}
+   * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
+   *     makes Atomix call {@link #writeOrCaptureSnapshot}
    */
-  public CapturedState captureStateWithoutWriting(Runnable snapshot) {
+  public CapturedState captureStateWithoutWriting(Runnable triggerAtomixSnapshot) {
     deferWriting = true;
     try {
-      snapshot.run();
+      triggerAtomixSnapshot.run();
       return Objects.requireNonNull(deferredState);
     } finally {
       deferWriting = false;
@@ -165,13 +165,13 @@ public final class StateMachineAdapter {
     try {
       SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
       SnapshotFrame.Reader in = new SnapshotFrame.Reader(from);
-      MemberList memberList = header.hasMembers() ? readMemberList(in) : null;
+      MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
       machine.readSnapshot(in);
       in.skipAndVerifyRemainingBytes();
       if (memberList != null) {
         membership.replaceIfNewer(memberList);
       }
-      applied.advanceTo(header.lastIndex());
+      applied.advanceTo(header.lastAppliedIndex());
     } catch (Throwable cause) {
       throw halt.halt(
           "cannot read the snapshot ("

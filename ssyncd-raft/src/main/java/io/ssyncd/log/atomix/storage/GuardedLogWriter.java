@@ -36,16 +36,16 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * The components that take part in each log write.
    *
    * @param logEnd tracks the last entry of the log
-   * @param ledger stores the acknowledged index, which is lowered before a truncation
+   * @param ackRecorder stores the acknowledged index, which is lowered before a truncation
    * @param syncer is notified of every write
    */
-  public record Dependencies(
+  public record LogWriteComponents(
       SegmentPreallocator preallocator,
       LogEndTracker logEnd,
-      AckRecordingDisk ledger,
+      AckRecordingDisk ackRecorder,
       LogSyncer syncer,
       LogCounters counters,
-      FatalErrorHandler halt) {}
+      FatalErrorHandler fatalErrorHandler) {}
 
   /**
    * @param reader the log reader that Atomix's Raft roles share
@@ -53,7 +53,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
    * @throws IOException if the end of the log cannot be determined
    */
   public GuardedLogWriter(
-      RaftLogWriter delegate, RaftLogReader reader, LongSupplier commitIndex, Dependencies guards)
+      RaftLogWriter delegate,
+      RaftLogReader reader,
+      LongSupplier commitIndex,
+      LogWriteComponents guards)
       throws IOException {
     super(null, null);
     this.delegate = delegate;
@@ -61,10 +64,10 @@ public final class GuardedLogWriter extends RaftLogWriter {
     this.commitIndex = commitIndex;
     this.preallocator = guards.preallocator;
     this.logEnd = guards.logEnd;
-    this.ledger = guards.ledger;
+    this.ledger = guards.ackRecorder;
     this.syncer = guards.syncer;
     this.counters = guards.counters;
-    this.halt = guards.halt;
+    this.halt = guards.fatalErrorHandler;
     zeroSegmentTail();
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.storage;
 
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +35,7 @@ public final class LeaderChangeLogger {
     this.inContact = inContact;
   }
 
-  public synchronized void logIfLeaderChanged(RaftView view) {
+  public synchronized void logIfLeaderChanged(RaftRoleLeaderAndTerm view) {
     String former = leader;
     String next = view.leader();
     boolean changed = next == null ? former != null : !next.equals(former) || view.term() != term;

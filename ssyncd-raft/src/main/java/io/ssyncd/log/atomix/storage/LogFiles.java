@@ -98,7 +98,7 @@ public final class LogFiles {
    * @return the last index of the log
    * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
-  public long verifyAndRecover(VoteAndAckFiles ledgers) throws LogRefusedException {
+  public long verifyAndRecover(VoteAndAckFiles voteAndAckFiles) throws LogRefusedException {
     try {
       compactedSegments().deleteRenamed();
     } catch (IOException e) {
@@ -110,7 +110,7 @@ public final class LogFiles {
     RaftLogVerifier log = new RaftLogVerifier(directory, PREFIX, MAX_ENTRY_BYTES);
     long last;
     try {
-      last = log.verifyAndRecover(ledgers, snapshots.newestValidIndex());
+      last = log.verifyAndRecover(voteAndAckFiles, snapshots.newestValidIndex());
     } catch (LogRefusedException e) {
       snapshots.requireNoDiskError();
       throw snapshots.describeDamage() == null

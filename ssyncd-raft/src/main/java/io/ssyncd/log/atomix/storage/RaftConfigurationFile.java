@@ -134,7 +134,7 @@ public final class RaftConfigurationFile {
             + ": "
             + problem
             + ". "
-            + RejoinInstructions.formatForLogDirectory(directory));
+            + RejoinInstructions.formatRecoverySteps(directory));
   }
 
   /**

@@ -22,7 +22,7 @@ public final class ReaderSafeCompaction {
    * Removes the segments that contain only entries before the index from the log. The files are
    * renamed, and the caller deletes them later.
    */
-  public static void compact(RaftContext context, CompactedSegments replaced, long index)
+  public static void compact(RaftContext context, CompactedSegments compactedSegments, long index)
       throws IOException {
     // Move every log reader out of the segments that will be deleted. A reader that has finished a
     // segment moves to the next segment when it checks whether another entry exists.
@@ -30,7 +30,7 @@ public final class ReaderSafeCompaction {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       moveToNextEntrySegment(member.getLogReader());
     }
-    replaced.renameSegmentsBefore(index);
+    compactedSegments.renameSegmentsBefore(index);
     context.getLog().compact(index);
   }
 

@@ -166,7 +166,7 @@ public final class SnapshotTaker {
   /**
    * Returns the index of the latest snapshot that this process took itself, or 0 if it took none.
    */
-  public long lastOwnSnapshotIndex() {
+  public long lastLocallyTakenSnapshotIndex() {
     return ownIndex;
   }
 
@@ -193,7 +193,7 @@ public final class SnapshotTaker {
       // Skip the snapshot, because the current snapshot already covers the last applied index. The
       // in-memory state may even be older than the current snapshot. If that snapshot came from the
       // leader, Atomix loads it only when the next entry is applied.
-      executeUnlessStopped(this::onSnapshotUnnecessary, context.getThreadContext());
+      executeUnlessStopped(this::onSnapshotAlreadyUpToDate, context.getThreadContext());
       return;
     }
     String failure = "cannot write the snapshot at index " + index;
@@ -210,7 +210,7 @@ public final class SnapshotTaker {
   }
 
   /** Runs a slow task on the snapshot writer thread, and halts the member if the task fails. */
-  private void runOnWriterThread(Runnable task, String failure) {
+  private void runOnWriterThread(Runnable task, String failureMessage) {
     executeUnlessStopped(
         () -> {
           try {
@@ -218,25 +218,25 @@ public final class SnapshotTaker {
           } catch (FatalErrorHandler.HaltedError e) {
             log.debug("Abandoning the snapshot because the Raft log has halted.", e);
           } catch (RuntimeException | Error e) {
-            FatalErrorHandler.HaltedError unused = halt.halt(failure + ": " + e, e);
+            FatalErrorHandler.HaltedError unused = halt.halt(failureMessage + ": " + e, e);
           }
         },
         writer);
   }
 
   /** Submits a task to an executor, and drops the task if the executor has been shut down. */
-  private static void executeUnlessStopped(Runnable task, Executor to) {
+  private static void executeUnlessStopped(Runnable task, Executor executor) {
     try {
-      to.execute(task);
+      executor.execute(task);
     } catch (RejectedExecutionException e) {
       log.debug("Abandoning the snapshot because the Raft log is closed.", e);
     }
   }
 
-  private void writeSnapshotFile(Snapshot snapshot, List<ServiceSnapshot> parts) {
+  private void writeSnapshotFile(Snapshot snapshot, List<ServiceSnapshot> serviceSnapshots) {
     long bytes;
     try (SnapshotWriter to = snapshot.openWriter()) {
-      parts.forEach(part -> part.writeTo(to.buffer()));
+      serviceSnapshots.forEach(part -> part.writeTo(to.buffer()));
       bytes = to.buffer().position();
     }
     if (stopped) {
@@ -250,7 +250,7 @@ public final class SnapshotTaker {
    * Completes the pending requests without a new snapshot, because the current one already covers
    * the last applied index.
    */
-  private void onSnapshotUnnecessary() {
+  private void onSnapshotAlreadyUpToDate() {
     writing = false;
     completeWaiters();
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.base.RaftView;
+import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +28,8 @@ class LeaderChangeLoggerTest {
 
   private void reportLeader(@Nullable String leader, long term) {
     leaders.logIfLeaderChanged(
-        new RaftView("lb1".equals(leader) ? Role.LEADER : Role.FOLLOWER, leader, term));
+        new RaftRoleLeaderAndTerm(
+            "lb1".equals(leader) ? Role.LEADER : Role.FOLLOWER, leader, term));
   }
 
   @Test
@@ -53,7 +54,7 @@ class LeaderChangeLoggerTest {
     reportLeader("lb2", 1);
     reportLeader(null, 2);
     reportLeader("lb1", 2);
-    leaders.logIfLeaderChanged(RaftView.NONE);
+    leaders.logIfLeaderChanged(RaftRoleLeaderAndTerm.NONE);
 
     assertThat(log.messagesAt(WARN)).isEmpty();
     assertThat(log.messagesAt(INFO))

@@ -1,0 +1,44 @@
+package io.ssyncd.daemon.metrics;
+
+import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.NodeStatus;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * Exports the metrics that are specific to Pound, xt_recent or nftables endpoints. Each metric name
+ * gets the prefix {@code ssyncd_}.
+ */
+final class RecordKindSpecificMetrics {
+  private RecordKindSpecificMetrics() {}
+
+  /**
+   * Adds the metrics that Pound, xt_recent and nftables each define for themselves to the
+   * Prometheus scrape, sorted by name.
+   */
+  static void addAllToScrape(List<NodeStatus.FeedStatus> feeds, MetricsBuilder builder) {
+    SortedMap<String, Figure> byName = new TreeMap<>();
+    feeds.forEach(feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
+    byName.values().forEach(metric -> addMetricToScrape(metric, feeds, builder));
+  }
+
+  private static void addMetricToScrape(
+      Figure metric, List<NodeStatus.FeedStatus> feeds, MetricsBuilder builder) {
+    String name = "ssyncd_" + metric.name();
+    Stream<Point> points =
+        feeds.stream()
+            .flatMap(
+                feed ->
+                    feed.figures().stream()
+                        .filter(each -> each.name().equals(metric.name()))
+                        .map(each -> new Point(each.value(), feed.feed())));
+    if (metric.counter()) {
+      builder.counter(name, metric.help(), points);
+    } else {
+      builder.gauge(name, metric.help(), points);
+    }
+  }
+}

@@ -1,0 +1,204 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs on the leader and writes the records that standbys have forwarded to the leader's own Pound
+ * or kernel. It keeps writing even while the replication of the leader's local changes is paused.
+ *
+ * <p>One write runs at a time, and is followed by a pause as long as the write took. An instance
+ * lasts for one leader term and is confined to the node thread.
+ */
+final class ForwardedRecordWriter {
+  private static final Logger log = LoggerFactory.getLogger(ForwardedRecordWriter.class);
+
+  private static final Duration THROTTLE_POLL = Duration.ofSeconds(1);
+
+  private final LocalFeed local;
+  private final ForwardedSessionWriteThrottle throttle;
+  private final LeaderTerm leaderTerm;
+  private final TableView table;
+  private final NodeLoop loop;
+  private final Backoff retry;
+  private final BooleanSupplier initialWriteDone;
+
+  private Set<SessionKey> pending = new HashSet<>();
+  private int recordsInFlight;
+  private boolean busy;
+  private boolean failing;
+  private boolean pollScheduled;
+
+  /**
+   * @param table the replicated state with timestamps in this host's clock
+   * @param initialWriteDone whether the promotion's full write to the sink has finished
+   */
+  ForwardedRecordWriter(
+      LocalFeed local,
+      LeaderTerm leaderTerm,
+      TableView table,
+      NodeLoop loop,
+      Backoff retry,
+      BooleanSupplier initialWriteDone) {
+    this.local = local;
+    this.throttle =
+        new ForwardedSessionWriteThrottle(local.source().clientChangeCount(), System.nanoTime());
+    this.leaderTerm = leaderTerm;
+    this.table = table;
+    this.loop = loop;
+    this.retry = retry;
+    this.initialWriteDone = initialWriteDone;
+    local.standbyController().setUnwrittenForwardedRecordCounter(this::countUnwrittenRecords);
+  }
+
+  /**
+   * Returns the number of forwarded records that are not yet written to Pound or the kernel. This
+   * number counts against the leader's readiness. It is reported as 0 while writes are throttled,
+   * because sessions from health checks keep arriving then, and a healthy leader would appear to be
+   * catching up forever.
+   */
+  private long countUnwrittenRecords() {
+    return leaderTerm.hasEnded() || pollScheduled ? 0 : pending.size() + recordsInFlight;
+  }
+
+  /**
+   * Returns whether the queue is full, so that the leader must reject further forwarded records
+   * until some are written.
+   */
+  boolean isFull() {
+    return pending.size() >= FeedIntake.MAX_KEYS;
+  }
+
+  /** Queues the records that belong in this sink, and starts a write if possible. */
+  void queueForwardedRecords(List<SessionRecord> forwardedRecords) {
+    for (SessionRecord record : forwardedRecords) {
+      if (local.sink().writesRecordsOf(record.key().scope())) {
+        pending.add(record.key());
+      }
+    }
+    startWriteIfPending();
+  }
+
+  /** Starts a write if records are pending and the sink is free. */
+  void startWriteIfPending() {
+    if (busy || pending.isEmpty() || !initialWriteDone.getAsBoolean()) {
+      return;
+    }
+    if (isThrottled()) {
+      if (!pollScheduled) {
+        pollScheduled = true;
+        NodeLoop.Timer unused = loop.schedule(THROTTLE_POLL, this::retryThrottledWrite);
+      }
+      return;
+    }
+    busy = true;
+    Set<SessionKey> keys = pending;
+    recordsInFlight = keys.size();
+    pending = new HashSet<>();
+    var unused =
+        local
+            .writer()
+            .submit(end -> write(end, keys))
+            .whenComplete((took, error) -> loop.execute(() -> onWriteEnded(keys, took, error)));
+  }
+
+  /**
+   * Returns whether the next write of forwarded sessions must wait because the proxy is busy.
+   * Waiting loses nothing, because the sessions are already committed and stay queued. Returns
+   * false if the queue is full.
+   */
+  private boolean isThrottled() {
+    return local.feed().kind().isProxy()
+        && !local.standbyController().isVipKnown()
+        && !isFull()
+        && !throttle.mayWriteNow(local.source().clientChangeCount(), System.nanoTime());
+  }
+
+  private void retryThrottledWrite() {
+    pollScheduled = false;
+    startWriteIfPending();
+  }
+
+  /** Writes the records with the given keys and returns how long the write took. */
+  private Duration write(Endpoint endpoint, Set<SessionKey> keys)
+      throws IOException, InterruptedException {
+    long began = System.nanoTime();
+    try {
+      endpoint.sink().writeMerged(writeOrderFor(keys), currentRecords(keys, endpoint));
+    } catch (FencedException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    return Duration.ofNanos(System.nanoTime() - began);
+  }
+
+  private WriteOrder writeOrderFor(Set<SessionKey> keys) {
+    Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
+    return WriteOrder.ofServing(table, scopes, leaderTerm);
+  }
+
+  /**
+   * Returns the current replicated records with the given keys. Called just before a write, so that
+   * records deleted since they were queued are left out.
+   */
+  private List<SessionRecord> currentRecords(Set<SessionKey> keys, HostRecords aliases) {
+    return keys.stream().map(key -> currentRecord(key, aliases)).filter(Objects::nonNull).toList();
+  }
+
+  /**
+   * Returns the replicated record for a queued key, even if the leader has since moved the record
+   * to another key, such as from a Pound service's position to its label. A move adds the new key
+   * before it deletes the old one, so one of the two lookups finds the record.
+   */
+  private @Nullable SessionRecord currentRecord(SessionKey key, HostRecords aliases) {
+    SessionRecord record = table.get(key);
+    return record != null ? record : aliases.other(key, table);
+  }
+
+  private void onWriteEnded(
+      Set<SessionKey> keys, @Nullable Duration writeDuration, @Nullable Throwable error) {
+    recordsInFlight = 0;
+    if (writeDuration == null) {
+      pending.addAll(keys);
+    } else {
+      retry.reset();
+    }
+    if (error != null && !failing && !leaderTerm.hasEnded()) {
+      log.warn(
+          "{}: {} sessions received from a standby could not be written to Pound. The write will be"
+              + " retried. Cause: {}",
+          local.feed(),
+          keys.size(),
+          FailureCause.messageOf(FailureCause.unwrap(error)));
+    }
+    failing = error != null;
+    NodeLoop.Timer unused =
+        loop.schedule(
+            writeDuration == null ? retry.nextDelay() : writeDuration,
+            () -> {
+              busy = false;
+              startWriteIfPending();
+            });
+  }
+}

@@ -1,0 +1,63 @@
+package io.ssyncd.node.feed;
+
+import java.time.Duration;
+
+/**
+ * Limits how often the leader writes forwarded sessions to its Pound while that Pound is busy.
+ *
+ * <p>The limit applies only while the VIP's location is unknown. Standbys then cannot tell health
+ * checks from clients, so they forward sessions continuously. Each write makes Pound send its whole
+ * session table, and doing that repeatedly under load has crashed Pound.
+ *
+ * <p>Not thread-safe.
+ */
+final class ForwardedSessionWriteThrottle {
+  /**
+   * The length of one write window, during which forwarded sessions may be written to a busy Pound.
+   * The window is long enough for all sessions that are forwarded during a handover.
+   */
+  static final Duration WINDOW = Duration.ofSeconds(10);
+
+  /**
+   * Forwarded sessions are written to a busy Pound only during short time windows. At most one such
+   * window starts in this period.
+   */
+  static final Duration PERIOD = Duration.ofMinutes(10);
+
+  /**
+   * The rate of client events per second from which a proxy counts as busy. Only writes to a busy
+   * proxy are throttled.
+   */
+  private static final int BUSY_EVENTS_PER_SECOND = 10;
+
+  private static final Duration MIN_SAMPLE = Duration.ofSeconds(1);
+
+  private long sampledNanos;
+  private long sampledEvents;
+  private boolean busy;
+  private long windowNanos;
+
+  ForwardedSessionWriteThrottle(long events, long nowNanos) {
+    this.sampledEvents = events;
+    this.sampledNanos = nowNanos;
+    this.windowNanos = nowNanos - PERIOD.toNanos();
+  }
+
+  /**
+   * Returns whether a write may start now.
+   *
+   * @param clientEventCount the proxy's total number of client events
+   */
+  boolean mayWriteNow(long clientEventCount, long nowNanos) {
+    Duration sample = Duration.ofNanos(nowNanos - sampledNanos);
+    if (sample.compareTo(MIN_SAMPLE) >= 0) {
+      busy = clientEventCount - sampledEvents >= BUSY_EVENTS_PER_SECOND * sample.toSeconds();
+      sampledEvents = clientEventCount;
+      sampledNanos = nowNanos;
+    }
+    if (busy && nowNanos - windowNanos >= PERIOD.toNanos()) {
+      windowNanos = nowNanos;
+    }
+    return !busy || nowNanos - windowNanos < WINDOW.toNanos();
+  }
+}

@@ -1,0 +1,76 @@
+package io.ssyncd.node.ingest;
+
+import io.ssyncd.node.HostRecords;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Merges records that were created on standbys, or on this member before it began to ingest, into
+ * the replicated state by proposing them to the Raft log. The leader has one instance per term.
+ * Thread-safe.
+ *
+ * <p>Each record is compared with the replicated state when its batch is built, because every
+ * earlier batch has been applied by then. Merged records come first in a batch, so that the
+ * leader's own changes to the same keys win.
+ */
+public final class ForwardedRecordMerger {
+  private final IngestBatcher ingest;
+  private final FeedIntake intake;
+
+  /**
+   * @param localTimeTable the replicated state, with the times of clear and purge commands
+   *     converted to this host's clock
+   * @param aliases finds a record that is replicated under another form of its key
+   */
+  public ForwardedRecordMerger(
+      TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {
+    this.ingest = ingest;
+    this.intake =
+        new FeedIntake(
+            "merged sessions",
+            table,
+            FeedIntake.MAX_KEYS,
+            new FeedCounters(),
+            ingest::onChangesQueued,
+            () -> {},
+            ingest::doAllMembersSupportLabels);
+    intake.setAdmissionFilter(record -> shouldMerge(record, localTimeTable, aliases));
+    ingest.addWithPriority(intake);
+  }
+
+  /**
+   * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
+   * that an operator has cleared or purged since its last use.
+   */
+  private static boolean shouldMerge(SessionRecord record, TableView table, HostRecords aliases) {
+    SessionRecord held = table.get(record.key());
+    if (held == null) {
+      held = aliases.other(record.key(), table);
+    }
+    return held == null ? !table.isLeftover(record) : record.usedMs() > held.usedMs();
+  }
+
+  /**
+   * Merges records into the replicated state. Idempotent.
+   *
+   * @return true once each record is committed or rejected as outdated; false if the caller must
+   *     retry, because the term ended, the queue is full or a member does not support these records
+   *     yet
+   */
+  public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+    for (SessionRecord record : records) {
+      if (!isSupportedByAllMembers(record) || !intake.offerUnlessOlder(new Mutation.Put(record))) {
+        return CompletableFuture.completedFuture(false);
+      }
+    }
+    return ingest.whenDrained(intake).thenApply(drained -> !intake.isClosed());
+  }
+
+  private boolean isSupportedByAllMembers(SessionRecord record) {
+    return ingest.isSupportedByAllMembers(record.key().kind())
+        && (!record.key().isLabelled() || ingest.doAllMembersSupportLabels());
+  }
+}

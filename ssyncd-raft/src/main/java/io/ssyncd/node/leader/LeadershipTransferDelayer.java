@@ -1,0 +1,85 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.members.ClusterMemberView;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Delays an operator's leadership transfer until a member that served without a quorum has
+ * committed its sessions. That member would otherwise take leadership back to commit them; see
+ * {@link QuorumLossRecovery}. Thread-safe.
+ */
+public final class LeadershipTransferDelayer {
+  /**
+   * The maximum delay of an operator's leadership transfer. A member needs about 3 s to commit the
+   * sessions that it created without a quorum, and the handover command {@code ssyncdctl switch}
+   * times out after 10 s.
+   */
+  private static final Duration MAX_DELAY = Duration.ofSeconds(6);
+
+  private static final Duration POLL = Duration.ofMillis(50);
+
+  private final String self;
+  private final NodeLoop loop;
+  private final ReplicatedLog raft;
+  private final ClusterMemberView members;
+  private final BooleanSupplier hasUncommittedSessions;
+
+  /**
+   * @param hasUncommittedSessions whether this member served without a quorum; may be called on any
+   *     thread
+   */
+  public LeadershipTransferDelayer(
+      String self,
+      NodeLoop loop,
+      ReplicatedLog raft,
+      ClusterMemberView members,
+      BooleanSupplier hasUncommittedSessions) {
+    this.self = self;
+    this.loop = loop;
+    this.raft = raft;
+    this.members = members;
+    this.hasUncommittedSessions = hasUncommittedSessions;
+  }
+
+  /**
+   * Completes when the transfer may begin, at the latest after {@link #MAX_DELAY}.
+   *
+   * @param target the member that is to lead, or null for any member but this one
+   */
+  public CompletableFuture<Void> whenTransferAllowed(@Nullable String target) {
+    CompletableFuture<Void> clear = new CompletableFuture<>();
+    completeWhenTransferAllowed(target, clear);
+    return clear.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
+  private void completeWhenTransferAllowed(
+      @Nullable String target, CompletableFuture<Void> transferAllowed) {
+    if (transferAllowed.isDone()
+        || !raft.status().quorum()
+        || !wouldAnotherMemberReclaimLeadership(target)) {
+      transferAllowed.complete(null);
+    } else {
+      var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, transferAllowed));
+    }
+  }
+
+  private boolean wouldAnotherMemberReclaimLeadership(@Nullable String target) {
+    if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
+      return true;
+    }
+    return target != null
+        && members.listMembers().stream()
+            .filter(known -> known.member().reachable())
+            .filter(
+                known ->
+                    known.statusMessage() != null && known.statusMessage().servedWithoutQuorum())
+            .map(known -> known.member().name())
+            .anyMatch(name -> !name.equals(target) && !name.equals(self));
+  }
+}

@@ -1,0 +1,74 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Requests leadership while this host holds the VIP, with a hold-down against a flapping VIP.
+ * Confined to the node thread, except for the getters.
+ */
+public final class VipHolderLeadershipRequester {
+  private final boolean enabled;
+  private final String self;
+  private final Duration holdDownTime;
+  private final LeadershipTransferCoordinator transfers;
+  private final VipHoldDown holdDown;
+  private volatile long moves;
+  private volatile @Nullable Warning warning;
+
+  public VipHolderLeadershipRequester(
+      NodeConfig config, NodeTuning tuning, LeadershipTransferCoordinator transfers) {
+    NodeConfig.Following following = config.promotion().following();
+    this.enabled = following.leadership() && !config.witness();
+    this.self = config.name();
+    this.holdDownTime = following.holdDown();
+    this.transfers = transfers;
+    this.holdDown = new VipHoldDown(tuning.vipSettleTime(), following.holdDown());
+  }
+
+  public @Nullable Warning warning() {
+    return warning;
+  }
+
+  /** Returns how often the VIP has arrived at or left this host. */
+  public long vipMoveCount() {
+    return moves;
+  }
+
+  /**
+   * Requests leadership if the VIP has stayed here long enough. Call several times a second, and
+   * when the VIP moves.
+   *
+   * @param holdsVip whether the VIP is known to be on this host
+   */
+  public void tick(LogStatus status, boolean holdsVip) {
+    long now = System.nanoTime();
+    // If the VIP is configured to follow the leader, a VIP move that matches a change of leader is
+    // expected and does not count as flapping.
+    boolean expected =
+        !enabled && (holdsVip ? self.equals(status.leader()) : isLedByAnother(status));
+    holdDown.recordVipLocation(holdsVip, expected, now);
+    moves = holdDown.vipMoveCount();
+    warning =
+        holdDown.isFlapping()
+            ? WarningCatalogue.VIP_FLAPS.createWarning(
+                "The VIP keeps moving to and from this host. Leadership follows only after the VIP"
+                    + " has stayed for "
+                    + holdDownTime.toMillis()
+                    + " ms.")
+            : null;
+    if (enabled && holdDown.hasVipStayedLongEnough(now) && isLedByAnother(status)) {
+      transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
+    }
+  }
+
+  private boolean isLedByAnother(LogStatus status) {
+    String leader = status.leader();
+    return status.quorum() && leader != null && !leader.equals(self);
+  }
+}

@@ -1,0 +1,148 @@
+package io.ssyncd.node.lifecycle;
+
+import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
+import io.ssyncd.node.vip.HeartbeatFile;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that this member's main thread (the node thread) is stuck, and moves the VIP away.
+ *
+ * <p>A stuck node thread stops updating the heartbeat file that keepalived checks. The member would
+ * still remain the leader, because Raft runs on other threads. A separate watchdog thread therefore
+ * transfers leadership and lowers the value in keepalived's track file.
+ *
+ * <p>The watchdog counts missed heartbeats instead of measuring time, so a pause of the whole
+ * process does not count as a stall. Raft's election timeout covers that case.
+ */
+final class NodeThreadWatchdog {
+  private static final Duration INTERVAL = Duration.ofMillis(250);
+
+  /**
+   * The node thread counts as stalled only after it has missed at least this many heartbeats, which
+   * takes 1.5 s. The threshold ensures that a pause of one second does not move the VIP.
+   */
+  private static final int MIN_MISSED = 6;
+
+  /**
+   * The minimum duration of a stall, in election timeouts. The duration scales with the timeout,
+   * because an operator who sets a long timeout expects long pauses.
+   */
+  private static final int ELECTION_TIMEOUTS = 3;
+
+  private static final Logger log = LoggerFactory.getLogger(NodeThreadWatchdog.class);
+
+  private final NodeComponents components;
+  private final @Nullable HeartbeatFile heartbeat;
+  private final long maxMissed;
+  private final AtomicInteger missed = new AtomicInteger();
+
+  /**
+   * Whether a write of the heartbeat file is queued. The flag prevents writes from piling up while
+   * the disk hangs.
+   */
+  private final AtomicBoolean writeQueued = new AtomicBoolean();
+
+  // Whether the node thread is stalled. Only the watchdog thread accesses stalled and
+  // nextTransferNanos.
+  private boolean stalled;
+  private long nextTransferNanos = System.nanoTime();
+
+  NodeThreadWatchdog(NodeComponents components) {
+    this.components = components;
+    this.heartbeat = HeartbeatFile.fromConfig(components.config).orElse(null);
+    Duration timeouts = components.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
+    this.maxMissed = Math.max(MIN_MISSED, timeouts.dividedBy(INTERVAL));
+  }
+
+  void start() {
+    if (!components.config.witness()) {
+      components.threads.node().scheduleRepeating(INTERVAL, this::recordHeartbeat);
+      components.threads.watch().scheduleRepeating(INTERVAL, this::checkForStall);
+    }
+  }
+
+  /** Removes the heartbeat file. Call it on the track file's thread. */
+  void close() {
+    if (heartbeat != null) {
+      heartbeat.close();
+    }
+  }
+
+  private void recordHeartbeat() {
+    missed.set(0);
+    HeartbeatFile file = heartbeat;
+    if (file != null && writeQueued.compareAndSet(false, true)) {
+      components
+          .threads
+          .track()
+          .execute(
+              () -> {
+                writeQueued.set(false);
+                file.renew();
+              });
+    }
+  }
+
+  private void checkForStall() {
+    boolean before = stalled;
+    stalled = missed.incrementAndGet() > maxMissed;
+    if (stalled && !before) {
+      log.error(
+          "The daemon's main loop has made no progress for {} ms, so this member is not ready."
+              + " Restart the daemon if it does not recover.",
+          INTERVAL.toMillis() * maxMissed);
+    } else if (before && !stalled) {
+      log.info("The daemon's main loop is running again.");
+    }
+    if (stalled) {
+      components.statusPublisher.publishThatNodeThreadIsStalled();
+    }
+    if (components.config.promotion().drawsAddress()) {
+      moveVipAwayIfStalled();
+    }
+  }
+
+  private void moveVipAwayIfStalled() {
+    boolean leads = stalled && components.raft.status().role() == Role.LEADER;
+    components.track.setNodeThreadStalled(stalled && !leads);
+    if (leads && System.nanoTime() - nextTransferNanos >= 0) {
+      components
+          .successors
+          .findBestSuccessorMatching(
+              this::canServeMoreClientsThanStalledLeader, components.raft.status())
+          .ifPresent(this::transferLeadershipTo);
+    }
+  }
+
+  /**
+   * Returns whether the given member could serve more clients than this leader. This leader is
+   * treated as serving no clients, because its main thread is stuck.
+   */
+  private boolean canServeMoreClientsThanStalledLeader(MemberReadiness member) {
+    Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
+    return MemberReadinessRanking.hasFewerOutages(
+        member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));
+  }
+
+  private void transferLeadershipTo(String successor) {
+    nextTransferNanos = System.nanoTime() + components.tuning.transferPause().toNanos();
+    var unused =
+        components
+            .raft
+            .transfer(successor)
+            .whenComplete(
+                (done, error) -> {
+                  if (error != null) {
+                    log.warn("The handover to {} failed: {}", successor, error.toString());
+                  }
+                });
+  }
+}

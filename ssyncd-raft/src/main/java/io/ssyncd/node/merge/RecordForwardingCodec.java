@@ -1,0 +1,63 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Encodes the request that forwards records to the leader, and its response; both are sent with
+ * {@link io.ssyncd.log.ReplicatedLog#ask}.
+ *
+ * <p>A request is the byte 127, followed by a batch entry that contains only puts; its ingester,
+ * epoch and sequence are unused. A response is one byte: 1 if every record was merged or rejected
+ * as outdated, and 0 if the sender must retry. A 1.0.0 member rejects the request as a state
+ * comparison of an unknown version.
+ */
+final class RecordForwardingCodec {
+  /**
+   * The first byte of a merge request. It must differ from the cluster service codes and from the
+   * version byte of comparison requests.
+   */
+  private static final byte TAG = 127;
+
+  private RecordForwardingCodec() {}
+
+  static boolean isRequest(byte[] payload) {
+    return payload.length > 0 && payload[0] == TAG;
+  }
+
+  static byte[] encodeRequest(BatchBuilder puts) {
+    byte[] batch = puts.encode("-", 1, 1);
+    return ByteBuffer.allocate(1 + batch.length).put(TAG).put(batch).array();
+  }
+
+  static List<SessionRecord> decodeRequest(byte[] request) throws MalformedEntryException {
+    Entry entry = EntryCodec.decode(Arrays.copyOfRange(request, 1, request.length));
+    if (!(entry instanceof Entry.Batch batch)) {
+      throw new MalformedEntryException(0, "a merge request must contain a batch");
+    }
+    List<SessionRecord> records = new ArrayList<>();
+    for (Mutation mutation : batch.mutations()) {
+      if (!(mutation instanceof Mutation.Put put)) {
+        throw new MalformedEntryException(0, "a merge request must not delete records");
+      }
+      records.add(put.session());
+    }
+    return records;
+  }
+
+  static byte[] encodeResponse(boolean merged) {
+    return new byte[] {(byte) (merged ? 1 : 0)};
+  }
+
+  static boolean isSuccessResponse(byte[] response) {
+    return response.length > 0 && response[0] == 1;
+  }
+}

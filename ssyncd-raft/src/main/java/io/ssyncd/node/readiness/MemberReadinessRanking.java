@@ -1,0 +1,152 @@
+package io.ssyncd.node.readiness;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Readiness.Impact;
+import java.util.Comparator;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+
+/**
+ * Compares members by their readiness for a failover. Cluster-wide problems ({@link
+ * MemberReadiness#CLUSTER}) are ignored, because a different leader would not fix them.
+ */
+public final class MemberReadinessRanking {
+
+  static final int DELAY = 1;
+  static final int LOSS = 2;
+  static final int OUTAGE = 3;
+
+  /**
+   * The severity of an outage that affects all farms on a host: the host cannot take the VIP, its
+   * daemon is stalled, or it is in maintenance mode.
+   */
+  private static final int TOTAL_OUTAGE = 4;
+
+  private static final Set<String> WHOLE_HOST =
+      Set.of(MemberReadiness.VIP, MemberReadiness.DAEMON, MemberReadiness.MAINTENANCE);
+
+  /**
+   * Orders members by their suitability as the next leader; the better member is greater. The order
+   * is total and consistent with {@link #isBetter}.
+   *
+   * <p>It first counts each member's resources with an outage, then those that would lose sessions,
+   * then those with unwritten records. Ties are broken by intentionally configured limitations and
+   * by the estimated time to catch up.
+   */
+  public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
+      Comparator.<MemberReadiness>comparingInt(
+              member -> componentsWithSeverityAtLeast(member, TOTAL_OUTAGE).size())
+          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, OUTAGE).size())
+          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, LOSS).size())
+          .thenComparingInt(member -> componentsWithSeverityAtLeast(member, DELAY).size())
+          // In a tie, rank a proxy that sends no session events lower than one that rejects
+          // restored sessions, because the latter still replicates new sessions.
+          .thenComparingInt(
+              member ->
+                  componentsWithMatchingReadiness(
+                          member, its -> its.impact() == Impact.NOT_REPLICATED)
+                      .size())
+          .thenComparingInt(
+              member ->
+                  componentsWithMatchingReadiness(member, its -> severity(its) == OUTAGE).size())
+          .thenComparingInt(
+              member -> componentsWithMatchingReadiness(member, Readiness::deliberate).size())
+          .thenComparingLong(MemberReadinessRanking::estimatedCatchUpMs)
+          .reversed();
+
+  private MemberReadinessRanking() {}
+
+  /**
+   * Returns whether {@code member} is strictly better prepared for a failover than {@code other}.
+   * Severity levels are compared from the worst down, and the first level at which the members
+   * differ decides. At that level, {@code member} is better if its affected resources, such as
+   * farms, are a proper subset of those of {@code other}.
+   *
+   * <p>This is a strict partial order, so handovers to better members cannot form a cycle. If
+   * different resources are affected, neither member is better, because a handover would harm
+   * clients that are served now.
+   */
+  public static boolean isBetter(MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, DELAY);
+  }
+
+  /**
+   * Returns whether one member is strictly better than another, counting only outages and lost
+   * sessions.
+   */
+  public static boolean hasFewerOutagesOrSessionLosses(
+      MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, LOSS);
+  }
+
+  /** Returns whether one member is strictly better than another, counting only outages. */
+  public static boolean hasFewerOutages(MemberReadiness member, MemberReadiness other) {
+    return isBetter(member, other, OUTAGE);
+  }
+
+  private static boolean isBetter(
+      MemberReadiness member, MemberReadiness other, int minSeverityToCompare) {
+    for (int level = TOTAL_OUTAGE; level >= minSeverityToCompare; level--) {
+      Set<String> its = componentsWithSeverityAtLeast(member, level);
+      Set<String> others = componentsWithSeverityAtLeast(other, level);
+      if (!its.equals(others)) {
+        return others.containsAll(its);
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns whether a planned handover would make service worse. That is the case if the target has
+   * an outage or a session loss that the leader does not have, unless the handover would also fix a
+   * more severe problem of the leader.
+   */
+  public static boolean isTargetWorseThanLeader(MemberReadiness target, MemberReadiness leader) {
+    for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
+      Set<String> targets = componentsWithSeverityAtLeast(target, level);
+      Set<String> leaders = componentsWithSeverityAtLeast(leader, level);
+      if (!targets.equals(leaders)) {
+        return !leaders.containsAll(targets);
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns the severity of a failover's impact. Lost state and missing session events rank
+   * equally, because a handover from one to the other would lose the current sessions.
+   */
+  static int severity(Readiness readiness) {
+    return switch (readiness.impact()) {
+      case NONE -> 0;
+      case DELAY -> DELAY;
+      case STATE_LOST, NOT_REPLICATED -> LOSS;
+      case OUTAGE -> OUTAGE;
+    };
+  }
+
+  private static Set<String> componentsWithSeverityAtLeast(
+      MemberReadiness member, int minSeverity) {
+    Set<String> subjects =
+        componentsWithMatchingReadiness(
+            member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));
+    if (minSeverity == TOTAL_OUTAGE) {
+      subjects.retainAll(WHOLE_HOST);
+    }
+    return subjects;
+  }
+
+  private static Set<String> componentsWithMatchingReadiness(
+      MemberReadiness member, Predicate<Readiness> readinessFilter) {
+    Set<String> subjects = new TreeSet<>(member.subjects().keySet());
+    subjects.remove(MemberReadiness.CLUSTER);
+    subjects.removeIf(subject -> !readinessFilter.test(member.get(subject)));
+    return subjects;
+  }
+
+  private static long estimatedCatchUpMs(MemberReadiness member) {
+    return member.subjects().values().stream().mapToLong(its -> its.estimate().toMillis()).sum();
+  }
+}

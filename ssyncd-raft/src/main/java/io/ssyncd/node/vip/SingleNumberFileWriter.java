@@ -1,0 +1,33 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.node.Strangers;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes a file that contains one number for keepalived. The file is replaced by an atomic rename,
+ * so that a reader never sees partial content.
+ */
+final class SingleNumberFileWriter {
+  private static final Logger log = LoggerFactory.getLogger(SingleNumberFileWriter.class);
+
+  private SingleNumberFileWriter() {}
+
+  /** Replaces the file. Links are not followed, because another user may have created them. */
+  static void replace(Path file, long value) throws IOException {
+    Path next = file.resolveSibling("." + file.getFileName() + ".next");
+    Strangers.link(file)
+        .ifPresent(why -> log.warn("{} is {}. Replacing it with a regular file.", file, why));
+    if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
+      Files.deleteIfExists(next);
+    }
+    AtomicFile.replaceWithMode(
+        file, next, (value + "\n").getBytes(StandardCharsets.US_ASCII), "rw-r--r--");
+  }
+}

@@ -1,0 +1,137 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.node.HostClock;
+import io.ssyncd.session.HttpSession;
+import java.util.NavigableSet;
+import java.util.TreeSet;
+
+/**
+ * Converts between Pound's timestamps, which follow this host's wall clock, and {@linkplain
+ * HostClock#clusterMillis cluster time}. Sessions are converted when they are read from or written
+ * to Pound's socket, so all other code sees only cluster time. Thread-safe.
+ */
+public final class PoundTimestampConverter {
+  /** The maximum number of past clock offsets to remember. The smallest offset is evicted first. */
+  private static final int MAX_PAST_OFFSETS = 8;
+
+  /**
+   * The tolerance for comparing a session timestamp with cluster time. A timestamp counts as being
+   * in the future only if it is ahead by more than this. The value equals the smallest wall-clock
+   * step that ssyncd corrects.
+   */
+  private static final long TOLERANCE_MS = HostClock.LEAST_JUMP.toMillis();
+
+  private final HostClock clock;
+  private final FarmFile farm;
+
+  /**
+   * Past offsets of the wall clock from cluster time, in milliseconds. Pound may still hold
+   * timestamps that were taken at any of them.
+   */
+  private final NavigableSet<Long> pastOffsetsMs = new TreeSet<>();
+
+  /**
+   * The lowest value of (wall clock minus cluster time) since ssyncd last rewrote all sessions to
+   * Pound. If the current difference is higher, the wall clock has stepped forward by the excess.
+   */
+  private long lowestOffsetMs;
+
+  PoundTimestampConverter(HostClock clock, FarmFile farm) {
+    this.clock = clock;
+    this.farm = farm;
+    this.lowestOffsetMs = clock.errorMillis();
+    pastOffsetsMs.add(lowestOffsetMs);
+  }
+
+  /**
+   * Returns the wall clock's current offset from the cluster's time ({@link
+   * HostClock#errorMillis}), and remembers the offset for later conversions.
+   */
+  public synchronized long clockOffsetMs() {
+    long error = clock.errorMillis();
+    lowestOffsetMs = Math.min(lowestOffsetMs, error);
+    if (pastOffsetsMs.add(error) && pastOffsetsMs.size() > MAX_PAST_OFFSETS) {
+      pastOffsetsMs.pollFirst();
+    }
+    return error;
+  }
+
+  /**
+   * Converts a session's timestamp from Pound's clock to cluster time, by subtracting the wall
+   * clock's current offset from cluster time. A result in the future shows that Pound recorded the
+   * timestamp before the wall clock stepped back. In that case, an offset from before the step is
+   * subtracted instead.
+   */
+  synchronized HttpSession toClusterTime(HttpSession session) {
+    long error = clockOffsetMs();
+    long leastPossibleError = session.lastAccessMs() - clock.clusterMillis() - TOLERANCE_MS;
+    Long earlier = error < leastPossibleError ? pastOffsetsMs.ceiling(leastPossibleError) : null;
+    return shiftLastAccess(session, -(earlier == null ? error : earlier));
+  }
+
+  /**
+   * Caps a session's timestamp at the current time before replication. Pound may hold future
+   * timestamps from before this daemon started, and those would win every comparison.
+   */
+  HttpSession capLastAccessAtCurrentTime(HttpSession session) {
+    long aheadMs = session.lastAccessMs() - clock.clusterMillis() / 1000 * 1000;
+    return aheadMs > TOLERANCE_MS ? shiftLastAccess(session, -aheadMs) : session;
+  }
+
+  /** Converts a session's timestamp from cluster time to Pound's clock. */
+  public HttpSession toPoundTime(HttpSession session) {
+    return shiftLastAccess(session, clockOffsetMs());
+  }
+
+  /**
+   * Returns whether the clock has stepped forward so far that Pound will expire sessions more than
+   * a quarter of their TTL early, unless they are rewritten. A smaller step does not justify
+   * rewriting a Pound that serves traffic.
+   */
+  public boolean needsSessionRewriteAfterClockStep() {
+    return forwardClockJumpMsOrZeroIfSmall() > 0;
+  }
+
+  /**
+   * Returns a copy of the session that looks as old as it does to Pound after the wall clock has
+   * stepped forward. The copy's last-access time is earlier by the size of the step. Returns the
+   * session unchanged if the step is too small to require rewriting the sessions; see {@link
+   * #needsSessionRewriteAfterClockStep}.
+   */
+  public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
+    return shiftLastAccess(session, -forwardClockJumpMsOrZeroIfSmall());
+  }
+
+  private long forwardClockJumpMsOrZeroIfSmall() {
+    long stepMs = forwardClockJumpMsSinceSessionsWritten();
+    PoundFarm known = stepMs == 0 ? null : farm.farm();
+    return known != null && stepMs > known.shortestTtlMs() / 4 ? stepMs : 0;
+  }
+
+  private synchronized long forwardClockJumpMsSinceSessionsWritten() {
+    long error = clockOffsetMs();
+    return error - lowestOffsetMs;
+  }
+
+  /**
+   * Records that all sessions were rewritten to Pound, which compensates for all earlier forward
+   * steps of the wall clock.
+   *
+   * @param clockOffsetBeforeWriteMs the value of {@link #clockOffsetMs} when the rewrite started.
+   *     Using the value from the start ensures that a clock step during the rewrite is still
+   *     detected.
+   */
+  public synchronized void markSessionsRewritten(long clockOffsetBeforeWriteMs) {
+    lowestOffsetMs = clockOffsetBeforeWriteMs;
+  }
+
+  private static HttpSession shiftLastAccess(HttpSession session, long byMs) {
+    return byMs == 0
+        ? session
+        : new HttpSession(
+            session.key(),
+            session.backend(),
+            session.address(),
+            Math.max(0, session.lastAccessMs() + byMs));
+  }
+}
