@@ -94,7 +94,7 @@ final class CodingRules {
                       (call.getTargetOwner().getSimpleName() + "." + call.getName())
                           .matches(
                               "(Http|Opaque)Key\\.key|SessionKey\\.order|EndpointFactory\\.identityOf"
-                                  + "|RecordJsonConverter\\.(recordToJson|keyToJson||keyAlias)")));
+                                  + "|RecordJsonConverter\\.(recordToJson|keyToJson|recordIdentifierFields|keyAlias)")));
 
   /**
    * The test kit and the benchmarks are exempt from this rule because they are not part of the
