@@ -86,7 +86,7 @@ final class DrillClients {
   }
 
   /**
-   * Returns the number of sessions that the farm's listener holds after every client has sent a
+   * Returns how many sessions the test case's Pound farm holds after every client has sent a
    * request.
    */
   static int expectedSessionCount(FarmChange change) {
@@ -99,8 +99,9 @@ final class DrillClients {
   }
 
   /**
-   * Returns how many clients may change backends without failing the test case. A client may change
-   * backends if the tested pound.cfg edit does not preserve the client's original backend.
+   * Returns how many clients may change backends without failing the test case. Each test case
+   * edits pound.cfg, and a client may change backends if its original backend no longer exists
+   * after that edit.
    */
   long countClientsAllowedToChangeBackend(FarmChange change) {
     return first.entrySet().stream()

@@ -8,8 +8,8 @@ package io.ssyncd.bench;
  */
 record SessionKeyGenerator(String prefix) {
   /**
-   * The length of a generated key, in characters, if the key's number has six digits. Most
-   * benchmark keys have this length.
+   * The length of a generated key, in characters. A key is a padded prefix followed by a number,
+   * and has this length if the number has six digits, as most do.
    */
   static final int LENGTH = 32;
 

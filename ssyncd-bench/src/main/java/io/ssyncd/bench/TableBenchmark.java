@@ -62,7 +62,8 @@ public class TableBenchmark {
   /**
    * The byte offset of the sequence number in an encoded log entry. These fields precede the
    * sequence number: the format version (1 byte), the entry type (1 byte), the member name "lb1"
-   * with its length prefix (4 bytes), and the leader's epoch (8 bytes).
+   * with its length prefix (4 bytes), and the epoch, which is the log index at which the leader
+   * began to commit records (8 bytes).
    */
   private static final int SEQUENCE_OFFSET = 1 + 1 + 1 + 3 + 8;
 

@@ -67,8 +67,8 @@ public final class ReadinessSummary {
 
   /**
    * Returns a number that says how badly a member's problem would affect a failover to that member.
-   * A higher number is worse. A newer ssyncd may report an impact that this version does not know;
-   * such an impact ranks like a loss of replicated state.
+   * A higher number is worse. An unknown impact, which a newer ssyncd may report, ranks just above
+   * a delay.
    */
   private static int rankByFailoverImpact(ComponentReadiness component) {
     return switch (component.failoverImpact()) {
@@ -82,8 +82,9 @@ public final class ReadinessSummary {
 
   /**
    * Returns sentences that describe the expected drawbacks of a failover to each member, such as a
-   * delay. Drawbacks that the status already reports as warnings are left out. The remaining ones
-   * include those that the operator configured deliberately.
+   * delay. A drawback is listed if the operator's configuration causes it deliberately, or if the
+   * member runs a release too old to report its own readiness. The status shows other drawbacks as
+   * warnings instead.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();

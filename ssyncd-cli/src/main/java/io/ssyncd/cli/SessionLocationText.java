@@ -30,8 +30,9 @@ public final class SessionLocationText {
   }
 
   /**
-   * Returns the session's backend, such as {@code 10.0.0.11:8080}, or the stored value that stands
-   * for the backend, such as a firewall mark.
+   * Returns the record's destination as text. For a Pound session, this is the backend, such as
+   * {@code 10.0.0.11:8080}. For an nftables map element, this is the element's value, such as a
+   * firewall mark.
    */
   public static String backendLabel(RecordView session) {
     if (session.hasNftElementValue()) {

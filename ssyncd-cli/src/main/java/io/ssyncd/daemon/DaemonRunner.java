@@ -212,8 +212,8 @@ final class DaemonRunner {
       reload.register(
           ReloadableKeys.fileSetKeyPattern(set.name()),
           (next, changed) -> {
-            // Apply the reloaded file set settings only if this member replicates the file set. A
-            // member that does not replicate the file set can ignore the change without a restart.
+            // Apply the reloaded settings only if this member replicates the file set. On other
+            // members the settings have no effect, so the reload succeeds without doing anything.
             if (replicatedHere) {
               sets.reconfigure(set, next.files().orElse(List.of()));
             }

@@ -26,8 +26,9 @@ final class FreeDiskSpaceWaiter {
   private final FreeSpace space;
 
   /**
-   * The free space that the member needs before it restarts. The value is 25% above the configured
-   * minimum, so that the next log entries do not stop the member again.
+   * The free disk space that a member needs in order to restart after a full disk has stopped it.
+   * The value is 25% above the configured minimum, so that writing a few more Raft log entries does
+   * not stop the member again at once.
    */
   private final long restartThresholdBytes;
 

@@ -17,11 +17,11 @@ public interface Datasets extends AutoCloseable {
   List<Warning> warnings();
 
   /**
-   * Starts replication by taking the first snapshot of the data at the live location. This member
-   * must be the leader.
+   * Starts replicating a dataset by taking its first snapshot at the location that applications
+   * use. This member must be the leader.
    *
    * @param force whether to restart a dataset that is already replicated; the other members then
-   *     turn their replicas into preserved copies
+   *     set their existing replicas aside for the operator
    */
   Generation startReplication(String set, boolean force) throws IOException;
 

@@ -49,7 +49,8 @@ public record DisplacedEdit(
     }
 
     /**
-     * Returns whether an installation with this cause keeps the local edits that do not conflict.
+     * Returns whether a version that is installed for this reason is merged with the local edits
+     * that do not conflict with it. If false, the installation replaces those edits too.
      */
     public boolean keepsNonConflictingEdits() {
       return this == CONFLICT || this == ROLLED_BACK;

@@ -16,15 +16,18 @@ import java.util.Set;
  * a conflict copy and reported. Not thread-safe.
  */
 public final class EditHistory {
-  /** The maximum number of remembered contents per path. The oldest is dropped first. */
+  /**
+   * The maximum number of successive contents that are remembered for one edited file. The oldest
+   * is dropped first.
+   */
   static final int MAX_HISTORY_PER_PATH = 16;
 
   private final Map<String, List<TreeEntry>> historyByPath = new HashMap<>();
   private final Set<String> deleted = new HashSet<>();
 
   /**
-   * Records the directory's current entries. The history of paths that match the base version is
-   * discarded.
+   * Adds the current content of each locally edited file to that file's history. Discards the
+   * history of files that equal the installed version, {@code base}.
    */
   public void recordDirectoryState(Map<String, TreeEntry> base, Map<String, TreeEntry> local) {
     deleted.removeIf(path -> !base.containsKey(path) || base.get(path).equals(local.get(path)));

@@ -22,8 +22,8 @@ public interface LocalTree extends AutoCloseable {
   boolean isScanDue();
 
   /**
-   * Returns the milliseconds until a scan may be due, unless the {@link #onChange} listener fires
-   * earlier. Never blocks.
+   * Returns the milliseconds until the next directory scan may be due. A file change, which the
+   * {@link #onChange} listener signals, can make a scan due sooner. Never blocks.
    */
   long millisUntilScanDue();
 
@@ -118,7 +118,10 @@ public interface LocalTree extends AutoCloseable {
   void stage(long version, Manifest next, IntConsumer progress)
       throws IOException, RefusedException;
 
-  /** Stages and checks a version without reporting progress. */
+  /**
+   * Writes a version to a staging directory and validates it with the file set's check command,
+   * without reporting progress.
+   */
   default void stage(long version, Manifest next) throws IOException, RefusedException {
     stage(version, next, progress -> {});
   }
@@ -148,7 +151,12 @@ public interface LocalTree extends AutoCloseable {
   void saveRolledBackChangesAsConflictCopies(long version, Manifest rolledBack, Manifest before)
       throws IOException;
 
-  /** Merges a staged version into the live directory. */
+  /**
+   * Installs a staged version in the directory that the service uses, and keeps the local edits
+   * that do not conflict with it.
+   *
+   * @return whether an overwritten local edit was backed up
+   */
   default boolean installVersion(long version, Manifest next) throws IOException {
     return installVersion(
         version, next, DisplacedEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);

@@ -143,7 +143,8 @@ public final class BatchBuilder {
    *
    * @param ingester the name of the proposing leader, 1 to {@link EntryCodec#MAX_MEMBER_BYTES}
    *     bytes
-   * @param epoch the log index of that leader's {@link Entry.Open} entry
+   * @param epoch the log index of the {@link Entry.Open} entry with which that leader started its
+   *     leadership
    * @param sequence the batch's consecutive number within the epoch, starting at 1
    */
   public byte[] encode(String ingester, long epoch, long sequence) {

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface Entry {
   /**
-   * The first entry that a new leader proposes. It starts an epoch, the period in which only this
-   * leader may commit records. The entry's log index is the epoch's number, and batches from older
-   * epochs are ignored from then on.
+   * The first entry that a new leader proposes, which starts an epoch: the period in which only
+   * this leader may commit records. The entry's log index is the epoch's number, and batches from
+   * older epochs are ignored from then on.
    *
    * @param ingester the name of the new leader
    * @param request a unique ID, by which the proposer distinguishes this entry from an earlier
@@ -52,8 +52,8 @@ public sealed interface Entry {
   record Command(UUID request, Operation operation) implements Entry {}
 
   /**
-   * Makes every member record the digest of its replicated state at this entry's index, so that the
-   * digests can be compared.
+   * A marker entry that makes every member record the digest (checksum) of its replicated state at
+   * this entry's index, so that the digests can be compared.
    *
    * @param request the ID of the comparison
    */
@@ -82,7 +82,8 @@ public sealed interface Entry {
     record Begin(long savedAtMs) implements RestoreStep {}
 
     /**
-     * Stages some of the backup's records.
+     * Carries one part of the backup's records. The records are kept apart from the replicated
+     * state until the restore completes.
      *
      * @param number the part's consecutive number, starting at 1
      * @param records the records, at most {@link EntryCodec#MAX_MUTATIONS}
@@ -94,18 +95,20 @@ public sealed interface Entry {
     }
 
     /**
-     * Completes a backup restore: replaces the replicated state with the staged records if none is
-     * missing. The leader must then propose a new {@link Open} entry, and write the records to its
-     * proxy and kernel before it replicates local changes again.
+     * Completes a backup restore. If all parts of the backup have arrived in preceding {@link Part}
+     * entries, their records replace the replicated state. The leader must then propose a new
+     * {@link Open} entry, and write the records to its proxy and kernel before it replicates local
+     * changes again.
      *
      * @param parts the expected number of parts
      * @param records the expected total number of records
-     * @param digest the expected digest of those records
+     * @param digest the expected checksum of those records
      */
     record End(int parts, long records, long digest) implements RestoreStep {}
 
     /**
-     * Cancels the restore. The staged records are discarded and the replicated state is unchanged.
+     * Cancels the backup restore. The backup records received so far are discarded, and the
+     * replicated state is unchanged.
      */
     record Abandon() implements RestoreStep {}
   }

@@ -23,8 +23,8 @@ import java.util.TreeMap;
  * @param durability when an entry may be acknowledged as stored
  * @param tls the certificates for mutual TLS, or empty for plain text
  * @param allow address ranges that may connect in addition to the members' addresses
- * @param pairing the settings for automatic joining in pair mode, or empty to use only {@code
- *     members}
+ * @param pairing the settings for pair mode, in which a second host joins automatically, or empty
+ *     to use only {@code members}
  * @param key the shared key that authenticates plain-text connections; if empty, the key of {@code
  *     pairing} is used, if any
  */
@@ -141,7 +141,11 @@ public record LogConfig(
     return copyWithNetworkSettings(tls, allow, Optional.of(pairingConfig), key);
   }
 
-  /** Returns a copy in which members authenticate each other with the given shared key. */
+  /**
+   * Returns a copy in which members authenticate each other with the given shared key.
+   *
+   * @param shared the pre-shared secret
+   */
   public LogConfig withKey(SharedKey shared) {
     return copyWithNetworkSettings(tls, allow, pairing, Optional.of(shared));
   }

@@ -64,10 +64,10 @@ public final class OwnFiles {
   }
 
   /**
-   * Removes group and other permissions from a directory and its files, and logs a warning if the
-   * directory had any. A directory that other users share, such as /tmp or /var/lib, is left
-   * unchanged with a warning. If the mode cannot be changed, the warning gives the commands to run
-   * as root.
+   * Makes a directory and its files private by removing their group and world permissions, and logs
+   * a warning if the directory had any. A directory that other users share, such as /tmp or
+   * /var/lib, is left unchanged with a warning. If the mode cannot be changed, the warning gives
+   * the commands to run as root.
    */
   public static void close(Path directory) {
     try {

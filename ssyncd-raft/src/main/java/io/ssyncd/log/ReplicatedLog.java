@@ -137,7 +137,10 @@ public interface ReplicatedLog extends AutoCloseable {
     return Duration.ZERO;
   }
 
-  /** Returns the log's disk usage. Each call lists the log directory. */
+  /**
+   * Returns the disk usage statistics of the local Raft log and its latest snapshot. Each call
+   * lists the log directory.
+   */
   default LogFigures figures() {
     return LogFigures.NONE;
   }
@@ -177,6 +180,8 @@ public interface ReplicatedLog extends AutoCloseable {
    * Publishes this member's status message, of at most {@link #MAX_NOTICE_BYTES}. The message
    * bypasses the Raft log and needs no quorum. Reachable members receive the latest message within
    * about half a second.
+   *
+   * @param notice the encoded status message
    */
   void publish(byte[] notice);
 
@@ -193,8 +198,8 @@ public interface ReplicatedLog extends AutoCloseable {
   void preferHeirs(Comparator<LogMember> ranking);
 
   /**
-   * Sends a request directly to another member. The request bypasses the Raft log and needs no
-   * quorum.
+   * Sends a request (an RPC) directly to another member, and returns a future for the response. The
+   * request bypasses the Raft log and needs no quorum.
    *
    * @param member the other member's name
    * @param request the request, at most {@link #MAX_TALK_BYTES}
@@ -213,7 +218,8 @@ public interface ReplicatedLog extends AutoCloseable {
   int MAX_TALK_BYTES = 256 * 1024;
 
   /**
-   * Handles direct requests from other members. Called on the log's threads, so it must not block.
+   * The handler for requests (RPCs) that other members send directly with {@link
+   * ReplicatedLog#ask}. Called on the log's threads, so it must not block.
    */
   @FunctionalInterface
   interface Questions {

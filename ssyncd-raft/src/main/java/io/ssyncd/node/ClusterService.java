@@ -34,7 +34,7 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    * completed, or the configured promotion deadline has passed.
    *
    * @param epoch the log index of the entry with which this member started its leadership
-   * @param fence tells the service whether this member still holds that leadership
+   * @param fence a condition that is true while this member still holds that leadership
    */
   CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence);
 

@@ -15,8 +15,9 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 
 /**
- * The connection to one local Pound farm, or to this host's kernel tables or maps. It provides the
- * source that reads records and the sink that writes them, which may share state.
+ * The connection to one local Pound farm, or to this host's kernel tables or maps, through which
+ * records are read and written. It provides the source that reads records and the sink that writes
+ * them, which may share state.
  */
 public interface Endpoint extends HostRecords, AutoCloseable {
   /** Returns the source that reports record changes in the local proxy or kernel. */
@@ -44,8 +45,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   default void learnLeadersConfiguration(Optional<String> digest) {}
 
   /**
-   * Deletes local records after an operator has cleared them from the cluster. Kernel tables
-   * support this, but Pound does not. Called on the thread that writes the sink.
+   * Deletes records from the local proxy or kernel after an operator has cleared them from the
+   * cluster. Kernel tables support this, but Pound does not. Called on the same thread as {@link
+   * SessionSink#write}.
    *
    * @param scopes the farms, tables or maps to clear, or empty for all
    * @return the number of deleted records for each of them
@@ -57,8 +59,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Deletes individual local records after an operator has purged them from the cluster. Kernel
-   * tables support this, but Pound does not. Called on the thread that writes the sink.
+   * Deletes individual records from the local proxy or kernel after an operator has purged them
+   * from the cluster. Kernel tables support this, but Pound does not. Called on the same thread as
+   * {@link SessionSink#write}.
    *
    * @return the number of records that existed and were deleted
    * @throws IOException if a record cannot be deleted
@@ -97,9 +100,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
-   * Returns a warning if the local proxy or kernel is reachable, but would reject some of the
-   * replicated records. Otherwise returns empty. While there is a warning, other members are
-   * preferred as leader. Never blocks.
+   * Returns a warning if the local proxy or kernel is reachable but would reject some of the
+   * replicated records, and empty otherwise. While there is a warning, other members are preferred
+   * as leader. Never blocks.
    */
   default Optional<Warning> unprepared() {
     return Optional.empty();
@@ -142,6 +145,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   /**
    * Checks whether the local proxy or kernel would reject any of the replicated records, and
    * updates the warning that {@link #unprepared} returns. Called periodically. Never blocks.
+   *
+   * @param table the replicated records
    */
   default void compare(TableView table) {}
 

@@ -26,8 +26,8 @@ public interface EndpointFactory {
   Endpoint open(Feed feed);
 
   /**
-   * Returns warnings about this record kind's settings, which are reported when the configuration
-   * file is read. The method may access files.
+   * Returns the configuration warnings for this record kind, which are reported when the
+   * configuration file is read. The method may access files.
    */
   default List<Warning> objections() {
     return List.of();
@@ -53,8 +53,9 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns the paths of the files that this record kind executes or trusts, by setting name. The
-   * daemon warns if other users can modify them.
+   * Returns the programs that this factory's endpoints run and the files whose content they trust,
+   * as a map from configuration setting to path. The daemon warns if other users can modify these
+   * files.
    */
   default Map<String, String> files() {
     return Map.of();

@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The status of standby sync, by which a follower continuously writes records to its proxy and
- * kernel.
+ * The status of standby sync, by which a follower continuously writes replicated records to its own
+ * proxy and kernel (the sinks).
  *
  * @param cpuShare the fraction of one CPU core that the writes used in the last minute
  * @param cpuBound the configured limit for that fraction
@@ -18,7 +18,8 @@ public record FollowedSinks(double cpuShare, double cpuBound, List<Sink> sinks) 
   }
 
   /**
-   * The standby sync status of one sink.
+   * The status of a follower's continuous writes (standby sync) to one sink, which is a local proxy
+   * or a group of kernel tables or maps.
    *
    * @param feed the farm or group of tables or maps that the sink writes
    * @param lagEntries the number of relevant log entries that are not written to the sink yet

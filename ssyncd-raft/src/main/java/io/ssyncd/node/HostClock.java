@@ -58,7 +58,10 @@ public final class HostClock {
   private long wallMinusMonotonicMs;
   private long netStepsMs;
 
-  /** The size of each forward clock step, keyed by its monotonic time. Both are in milliseconds. */
+  /**
+   * The detected forward jumps of the wall clock. A key is the monotonic time of a jump, and its
+   * value is the size of the jump. Both are in milliseconds.
+   */
   private final NavigableMap<Long, Long> forwardSteps = new TreeMap<>();
 
   /**
@@ -89,6 +92,8 @@ public final class HostClock {
   /**
    * Returns a test clock that never detects a step, because {@code millis} supplies both its
    * wall-clock and monotonic time.
+   *
+   * @param millis supplies the current time in milliseconds
    */
   public static HostClock steady(LongSupplier millis) {
     return new HostClock(millis, () -> TimeUnit.MILLISECONDS.toNanos(millis.getAsLong()));

@@ -8,9 +8,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A view that translates between replicated records and their form in the local proxy or kernel.
- * For example, Pound identifies services by position, whereas the cluster uses labels. Thread-safe;
- * never blocks.
+ * Translates between replicated records and their form in the local proxy or kernel. For example,
+ * Pound identifies a service by its position in the configuration file, which can differ between
+ * hosts. The cluster therefore uses an identifier that is independent of that position.
+ * Thread-safe; never blocks.
  */
 public interface HostRecords {
   /** A view that translates nothing: every lookup returns an empty result. */
@@ -33,18 +34,19 @@ public interface HostRecords {
   }
 
   /**
-   * Converts a key from the local proxy or kernel into the form that the cluster replicates. For
-   * example, Pound identifies a service by its position in the configuration file. Once all members
-   * support it, the cluster instead uses a label, which is an identifier that does not depend on
-   * that position. Returns empty if the key is unknown locally or needs no conversion.
+   * Converts a key from the local proxy or kernel into the form that the cluster replicates, which
+   * is the reverse of {@link #here(SessionKey)}. For example, Pound identifies a service by its
+   * position in the configuration file. Once all members support it, the cluster instead uses a
+   * label, which is an identifier that does not depend on that position. Returns empty if the key
+   * is unknown locally or needs no conversion.
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
   }
 
   /**
-   * Translates a local record into its replicated form. Returns empty if the record is unknown
-   * locally or needs no translation.
+   * Converts a record from the local proxy or kernel into the form that the cluster replicates.
+   * Returns empty if the record is unknown locally or needs no translation.
    */
   default Optional<SessionRecord> kept(SessionRecord local) {
     return Optional.empty();
@@ -68,10 +70,13 @@ public interface HostRecords {
   }
 
   /**
-   * Finds a duplicate of a session in the replicated state. After an upgrade, one session can
-   * temporarily be stored under two keys. The old key identifies the Pound service by its position
-   * in the configuration file, and the new key by a position-independent label. Given either key,
-   * this method returns the record under the other key, or null if there is none.
+   * Returns the duplicate of a session that the replicated state holds under the session's other
+   * key format, or null if there is none. After an upgrade, one session can temporarily be stored
+   * under two keys. The old key identifies the Pound service by its position in the configuration
+   * file, and the new key by a position-independent label.
+   *
+   * @param key the session's key in either format
+   * @param table the replicated state to search
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

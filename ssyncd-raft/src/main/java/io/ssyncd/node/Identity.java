@@ -50,6 +50,10 @@ public record Identity(String cluster, String member) {
     }
   }
 
+  /**
+   * Atomically replaces the file {@code identity} in the given data directory with this cluster
+   * name and member name, and syncs it to disk.
+   */
   public void write(Path directory) throws IOException {
     String text = CLUSTER + cluster + "\n" + MEMBER + member + "\n";
     AtomicFile.replace(
@@ -59,6 +63,7 @@ public record Identity(String cluster, String member) {
         AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
   }
 
+  /** Formats the identity on one line, as {@code cluster = CLUSTER, member = MEMBER}. */
   public String text() {
     return CLUSTER + cluster + ", " + MEMBER + member;
   }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  *     previous leader's failure
  * @param verifiedMs the time from {@code at} until the new leader had written all records to its
  *     proxy and kernel; null if that has not happened or was not observed
- * @param ingestingMs the time from {@code at} until the new leader started to ingest; null if that
- *     has not happened or was not observed
+ * @param ingestingMs the time from {@code at} until the new leader started to replicate local
+ *     changes; null if that has not happened or was not observed
  */
 public record LeaderChange(
     long term,

@@ -103,7 +103,10 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     return new MemberReadiness(changed, reported);
   }
 
-  /** Describes the problems for operators, such as {@code nft: the map is missing}. */
+  /**
+   * Returns a text for operators that lists each resource that is not ready for a failover, with
+   * the reason. An example is {@code nft: the map is missing}.
+   */
   public String describe() {
     return problems().entrySet().stream()
         .map(problem -> problem.getKey() + ": " + problem.getValue().describe())

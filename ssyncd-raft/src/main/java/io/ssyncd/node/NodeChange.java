@@ -30,7 +30,10 @@ public record NodeChange(
 
   /** The type of a {@link NodeChange} event. */
   public enum What {
-    /** The promotion state changed. This event is also sent for the initial state. */
+    /**
+     * The member entered another {@link NodeState}, which is a step between follower and serving
+     * leader. This event is also sent for the initial state.
+     */
     STATE,
     /** No quorum has been reachable for longer than an election normally takes. */
     QUORUM_LOST,
@@ -41,7 +44,10 @@ public record NodeChange(
   /** Receives {@link NodeChange} events in order on the node's thread, and must not block. */
   @FunctionalInterface
   public interface Listener {
-    /** Called when the promotion state or the quorum changes. */
+    /**
+     * Called when the member gains or loses its quorum, or enters another {@link NodeState} (a step
+     * between follower and serving leader).
+     */
     void changed(NodeChange change);
   }
 }

@@ -20,11 +20,14 @@ import java.util.Set;
  * @param dataDirectory a directory used only by this node, created if missing; it contains the log
  *     directory
  * @param log the Raft configuration, including the members and this member's name
- * @param feeds the feeds that are ingested without an operator's {@code start} command
- * @param promotion the settings for a new leader's promotion
+ * @param feeds the farms, and groups of tables or maps, that are replicated without an operator's
+ *     {@code start} command
+ * @param promotion the settings for promotion, in which a new leader writes the replicated records
+ *     to its proxy and kernel
  * @param limits the maximum numbers of replicated records
  * @param digestEvery how often the leader triggers a digest comparison while the state is changing
- * @param materialise the standby sync settings
+ * @param materialise the settings of standby sync, by which a follower continuously writes
+ *     replicated records to its own proxy and kernel
  * @param clockLimit the clock offset to another member above which a warning is raised
  * @param warnings configuration warnings to show in every status
  */
@@ -39,7 +42,10 @@ public record NodeConfig(
     Duration clockLimit,
     List<Warning> warnings) {
 
-  /** The default interval between digest comparisons, see {@link #digestEvery}. */
+  /**
+   * The default interval at which the members compare checksums of their replicated state, see
+   * {@link #digestEvery}.
+   */
   public static final Duration DIGEST_EVERY = Duration.ofSeconds(30);
 
   /** The default clock offset above which a warning is raised, see {@link #clockLimit}. */
@@ -51,7 +57,8 @@ public record NodeConfig(
   }
 
   /**
-   * Creates a configuration without standby sync, so records are written locally only on promotion.
+   * Creates a configuration in which a member writes replicated records to its proxy and kernel
+   * only when it becomes the leader, and never as a follower.
    */
   public NodeConfig(
       Path dataDirectory,
@@ -74,8 +81,9 @@ public record NodeConfig(
   }
 
   /**
-   * Creates a configuration with default limits and timeouts, and without a VIP. A new leader
-   * writes its sinks in the order of {@code feeds}, and then starts to ingest.
+   * Creates a configuration with default limits and timeouts, and without a VIP. A new leader first
+   * writes the replicated records to its proxy and kernel, in the order of {@code feeds}. It then
+   * starts to replicate local changes.
    */
   public NodeConfig(Path dataDirectory, LogConfig log, List<Feed> feeds) {
     this(
@@ -93,7 +101,10 @@ public record NodeConfig(
         List.of());
   }
 
-  /** Returns a copy with the given standby sync settings. */
+  /**
+   * Returns a copy with the given settings for standby sync, by which a follower continuously
+   * writes replicated records to its own proxy and kernel.
+   */
   public NodeConfig withMaterialise(Materialise standbySync) {
     return new NodeConfig(
         dataDirectory,
@@ -121,13 +132,17 @@ public record NodeConfig(
    */
   public record Materialise(
       Set<Kind> kinds, Map<Feed, Boolean> exceptions, Map<Kind, Duration> pauses, int cpuPercent) {
-    /** Disables standby sync, so records are written locally only on promotion. */
+    /**
+     * The setting with which a member writes replicated records to its proxy and kernel only when
+     * it becomes the leader, and never as a follower.
+     */
     public static final Materialise ON_PROMOTION =
         new Materialise(Set.of(), Map.of(), Map.of(), 10);
 
     /**
-     * Enables standby sync for the given record kinds, with at most one write per second and 10
-     * percent of one CPU core.
+     * Returns settings with which a follower continuously writes records of the given kinds to its
+     * own proxy and kernel (standby sync). The limits are one write per second and 10 percent of
+     * one CPU core.
      */
     public static Materialise continuous(Set<Kind> kinds) {
       return new Materialise(kinds, Map.of(), Map.of(), ON_PROMOTION.cpuPercent);
@@ -151,11 +166,19 @@ public record NodeConfig(
       return exceptions.getOrDefault(feed, kinds.contains(feed.kind()));
     }
 
-    /** Returns whether standby sync is disabled for all farms, tables and maps. */
+    /**
+     * Returns whether standby sync (a follower's continuous writes to its own proxy and kernel) is
+     * disabled for all farms, tables and maps.
+     */
     public boolean isNone() {
       return kinds.isEmpty() && !exceptions.containsValue(true);
     }
 
+    /**
+     * Returns the minimum interval between two standby sync writes (a follower's writes to its own
+     * proxy or kernel) to the same farm or group of the given record kind. The default is one
+     * second.
+     */
     public Duration pause(Kind kind) {
       return pauses.getOrDefault(kind, Duration.ofSeconds(1));
     }
@@ -182,7 +205,10 @@ public record NodeConfig(
       Duration deadline,
       Gate gate,
       Following following) {
-    /** The default promotion {@link #deadline}. */
+    /**
+     * The default time that a new leader has to write the replicated records to its proxy and
+     * kernel, see {@link #deadline}.
+     */
     public static final Duration DEADLINE = Duration.ofSeconds(10);
 
     public Promotion {
@@ -245,7 +271,10 @@ public record NodeConfig(
     }
   }
 
-  /** Specifies what the keepalived track file reports while a node is not ready to serve. */
+  /**
+   * Specifies whether a node that is not ready to serve refuses the VIP or only keeps its low VRRP
+   * priority, as reported through keepalived's track file.
+   */
   public enum Gate {
     /**
      * While the node is not ready to serve, its VRRP priority is not raised. The node may still
@@ -280,6 +309,8 @@ public record NodeConfig(
     /**
      * Creates limits from a map by record kind. Kinds that are not in the map get {@link
      * #MAX_RECORDS}.
+     *
+     * @param most the maximum number of records of each kind
      */
     public static Limits of(Map<Kind, Integer> most) {
       int sessions = MAX_RECORDS;
@@ -306,7 +337,12 @@ public record NodeConfig(
     }
   }
 
-  /** Returns a copy with a different log configuration and additional status warnings. */
+  /**
+   * Returns a copy with a different log configuration and additional status warnings.
+   *
+   * @param other the log configuration of the copy
+   * @param more the warnings to append to the existing ones
+   */
   public NodeConfig with(LogConfig other, List<Warning> more) {
     List<Warning> all = new ArrayList<>(warnings);
     all.addAll(more);

@@ -25,6 +25,9 @@ public enum NodeState {
   VERIFIED,
   /** The leader is replicating changes from its local proxy and kernel. */
   INGESTING,
-  /** The member has lost leadership, and is stopping the ingest of local changes. */
+  /**
+   * The member has lost leadership, and is stopping the replication of changes from its local proxy
+   * and kernel.
+   */
   DRAINING
 }

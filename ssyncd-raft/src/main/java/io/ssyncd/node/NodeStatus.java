@@ -13,11 +13,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param node this member's name
  * @param role {@code leader}, {@code follower}, {@code candidate} or {@code witness}
- * @param state the promotion state
+ * @param state this member's step between follower and serving leader
  * @param stateSince when that state was entered
  * @param leader the leader's name
  * @param term the current term
- * @param epoch the current epoch of the replicated state
+ * @param epoch the current epoch of the replicated state: the log index of the entry with which the
+ *     latest leader started its leadership
  * @param quorum whether a quorum is reachable and entries are being committed
  * @param inSync whether every member is reachable, is caught up with the log, and is not known to
  *     have diverged
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param members all members, including this one
  * @param address the state of the VIP and keepalived
  * @param sessions the number of records in each farm, table or map
- * @param feeds the status of each local endpoint
+ * @param feeds the replication status of each farm, or group of tables or maps, on this host
  * @param queues the depth and overflow count of every bounded queue
  * @param warnings the problems that need an operator's attention
  * @param awaited the members that block a cluster upgrade, because they run an older release or are
@@ -56,7 +57,10 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited) {
 
-  /** Creates a status with an empty list of members that still need a software upgrade. */
+  /**
+   * Creates a status whose {@link #awaited} list is empty, which means that no member blocks a
+   * cluster upgrade.
+   */
   public NodeStatus(
       String node,
       String role,
@@ -114,7 +118,7 @@ public record NodeStatus(
    * @param lagMs how long the member has been behind
    * @param clockOffsetMs how far the member's clock is ahead of the local clock
    * @param clockErrorMs the maximum error of that offset
-   * @param state the promotion state that the member last reported
+   * @param state the step between follower and serving leader that the member last reported
    * @param readiness the member's readiness for a failover, or null if it is unreachable
    */
   public record MemberStatus(
@@ -166,7 +170,7 @@ public record NodeStatus(
   /**
    * The state of the VIP and of the integration with keepalived.
    *
-   * @param track the value in the track file, or null without a track file
+   * @param track the value in keepalived's track file, or null without a track file
    * @param trackWhy the reason for that value
    * @param vip the VIP's location: {@code here}, {@code elsewhere}, {@code unknown}, or {@code
    *     unwatched} if VIP detection is not configured

@@ -151,7 +151,10 @@ public record Readiness(
     return other.impact.compareTo(impact) > 0 ? other : this;
   }
 
-  /** Returns the reason, with the size of the backlog if there is one. */
+  /**
+   * Returns a text for operators that explains why the member is not ready for a failover. The text
+   * includes the number of records that remain to be written, if there are any.
+   */
   public String describe() {
     if (backlog == 0) {
       return reason;

@@ -8,13 +8,22 @@ import java.util.Locale;
  * default}.
  */
 public enum Reason {
-  /** The farm's configuration has no such listener. */
+  /**
+   * The session belongs to a Pound listener that does not exist in this host's configuration of the
+   * farm.
+   */
   UNKNOWN_LISTENER,
-  /** The listener has no such service, or the service has no sticky sessions. */
+  /**
+   * The session belongs to a Pound service that does not exist on this host, or that has no sticky
+   * sessions configured.
+   */
   UNKNOWN_SERVICE,
-  /** The service has no such backend. */
+  /** The session's backend does not exist in this host's configuration of the Pound service. */
   UNKNOWN_BACKEND,
-  /** The backend at the session's backend index now has a different address. */
+  /**
+   * A session stores its backend's address and position in the Pound service. On this host, the
+   * backend at that position has a different address.
+   */
   ADDRESS_CHANGED,
   /** The backend is disabled, but Pound would still send the session's traffic to it. */
   DISABLED_BACKEND,
@@ -30,11 +39,15 @@ public enum Reason {
   TABLE_MISSING,
   /** The kernel table is full. */
   TABLE_FULL,
-  /** Several services on the session's port have the same name, so the target is ambiguous. */
+  /**
+   * Several Pound services that listen on the session's port have the same name, so ssyncd cannot
+   * tell which service the session belongs to.
+   */
   AMBIGUOUS_SERVICE,
   /**
    * The session's Pound service was probably renamed. No service on the session's port has the
-   * stored name, but a service with a different name has the session's backend.
+   * service name that is stored with the session, but a service with another name contains the
+   * session's backend.
    */
   RENAMED_SERVICE,
   /** The local kernel table has a different key or value type than the replicated record. */

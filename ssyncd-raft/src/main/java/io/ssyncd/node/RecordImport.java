@@ -37,8 +37,9 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   public void replaced() {}
 
   /**
-   * Returns a future that completes when all earlier changes are applied locally or rejected, or
-   * when the import ends.
+   * Returns a future that completes when every change passed to {@link #offer} so far has been
+   * either committed and applied on this member, or rejected. The future also completes when the
+   * import ends.
    */
   public abstract CompletableFuture<Void> committed();
 

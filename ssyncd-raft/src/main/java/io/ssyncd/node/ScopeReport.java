@@ -52,7 +52,8 @@ public record ScopeReport(
   }
 
   /**
-   * Returns the number of refused records. {@link Reason#EXPIRED} records are excluded, because
+   * Returns the number of records that were not written to Pound or the kernel, summed over all
+   * {@linkplain Reason reasons} except expiry. {@link Reason#EXPIRED} records are excluded, because
    * they need neither a write nor an operator's action.
    */
   public long refused() {
@@ -95,7 +96,10 @@ public record ScopeReport(
     return copy;
   }
 
-  /** A builder that accumulates the counts of a report. Not thread-safe. */
+  /**
+   * A builder that accumulates the record counts of a {@link ScopeReport} during a write. Not
+   * thread-safe.
+   */
   public static final class Tally {
     private final Scope scope;
     private long applied;
@@ -143,22 +147,24 @@ public record ScopeReport(
       return addExample(examples, "", () -> example);
     }
 
-    /** Counts a record that was refused. */
+    /** Counts a record that was not written to Pound or the kernel for the given reason. */
     public Tally refused(Reason reason, String example) {
       return refused(reason, () -> example);
     }
 
     /**
-     * Counts a record that was refused.
+     * Counts a record that was not written to Pound or the kernel for the given reason.
      *
-     * @param example called only until the limit of examples is reached
+     * @param example describes the record; called only until the limit of examples is reached
      */
     public Tally refused(Reason reason, Supplier<String> example) {
       reasons.merge(reason, 1L, Long::sum);
       return addExample(examples, reason.word() + ": ", example);
     }
 
-    /** Counts several records that were refused for the same reason, with one example for all. */
+    /**
+     * Counts several records that were not written for the same reason, with one example for all.
+     */
     public Tally refused(Reason reason, long count, String example) {
       if (count > 0) {
         reasons.merge(reason, count, Long::sum);

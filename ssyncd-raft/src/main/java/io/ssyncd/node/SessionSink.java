@@ -23,6 +23,7 @@ public interface SessionSink {
    * Brings Pound or the kernel up to date: reads the current records, writes the missing or
    * outdated ones, and reads them back.
    *
+   * @param order the parameters of the write, including the records and the abort condition (fence)
    * @return a report for each requested farm, table or map, and for any other that needed changes
    * @throws IOException if the destination is unreachable or stops responding; its contents are
    *     then unknown, and the message names it

@@ -77,8 +77,9 @@ public interface SessionSource {
   void resync();
 
   /**
-   * Returns whether the proxy accepts writes but persistently sends no session events. Its sessions
-   * cannot be replicated, so the leader hands over to a member with a working proxy. Never blocks.
+   * Returns whether the local Pound proxy accepts sessions from ssyncd, but persistently fails to
+   * report its own session changes. Those changes cannot be replicated, so the leader transfers
+   * leadership to a member with a working proxy. Never blocks.
    */
   default boolean isDeaf() {
     return false;

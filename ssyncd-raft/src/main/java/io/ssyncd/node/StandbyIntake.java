@@ -4,9 +4,9 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 
 /**
- * Accepts the records that clients create or use on this host while it is not ingesting as the
- * leader. The records are forwarded to the leader, which merges them into the replicated state.
- * Deletions are not supported. Thread-safe; never blocks.
+ * Accepts the records, such as sticky sessions, that clients create or use on this host while it is
+ * not the serving leader. The records are forwarded to the leader, which merges them into the
+ * replicated state. Deletions are not supported. Thread-safe; never blocks.
  */
 public interface StandbyIntake {
   /**
@@ -18,13 +18,14 @@ public interface StandbyIntake {
   void offer(SessionRecord record);
 
   /**
-   * Returns the local replica, with timestamps converted to this host's clock. The replica is stale
-   * during a network partition.
+   * Returns this member's copy of the replicated records, with timestamps converted to this host's
+   * clock. The copy is stale during a network partition.
    */
   TableView table();
 
   /**
-   * Returns whether all members support session keys that identify a service by label; see {@link
+   * Returns whether all members support the newer session format, in which a Pound service has an
+   * identifier (label) that does not depend on its position in the configuration file. See {@link
    * Intake#readsLabels}.
    */
   boolean readsLabels();

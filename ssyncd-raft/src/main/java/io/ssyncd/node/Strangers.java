@@ -30,7 +30,8 @@ public final class Strangers {
   private final Set<Integer> trustedUids = new HashSet<>(Set.of(0));
 
   /**
-   * Creates a check that trusts root and the daemon's user.
+   * Creates a file permission check that treats root and the daemon's user as trusted to modify
+   * files.
    *
    * @param owned paths whose owners are trusted as well
    */

@@ -72,10 +72,11 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Creates a member whose Raft log also carries the entries of additional services.
+   * Creates a member whose Raft log also carries the entries of additional state machines, such as
+   * the one for file sets.
    *
-   * @param services must be the same on every member, including witnesses; a service's entries are
-   *     held back until all members have the service
+   * @param services the additional state machines, which must be the same on every member,
+   *     including witnesses. No entry is proposed for a state machine until all members have it
    */
   public SyncNode(
       NodeConfig config,
@@ -152,8 +153,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns the status of standby sync, which writes replicated records locally while another
-   * member leads. Never blocks.
+   * Returns the status of standby sync, by which this member writes replicated records to its own
+   * proxy and kernel while it is a follower. Never blocks.
    */
   public FollowedSinks followed() {
     return requireStarted().standbySync.status();
@@ -209,7 +210,10 @@ public final class SyncNode implements AutoCloseable {
     table.onApplied(listener);
   }
 
-  /** Unregisters a listener. A callback that is already running still completes. */
+  /**
+   * Unregisters a listener that was registered with {@link #onApplied}. A callback that is already
+   * running still completes.
+   */
   public void noMore(TableListener listener) {
     table.noMore(listener);
   }
@@ -304,7 +308,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Discards the staged records of an interrupted restore, which clears its warning. Blocks.
+   * Discards the partial backup data that an interrupted restore has loaded, and so clears the
+   * status warning about that restore. Blocks.
    *
    * @return whether an unfinished restore existed
    */
@@ -403,8 +408,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns an object that converts replicated records to the form that this host's proxy
-   * configuration uses, and back.
+   * Returns a translator between replicated records and their form in this host's proxy
+   * configuration, in both directions.
    */
   public HostRecords known() {
     return requireStarted().feeds;
@@ -455,6 +460,7 @@ public final class SyncNode implements AutoCloseable {
    * gives up leadership and the VIP as soon as another member can lead. The mode persists across
    * restarts.
    *
+   * @param out true to enter maintenance mode, false to leave it
    * @throws IllegalArgumentException if this member is a witness
    * @throws IOException if the mode could not be saved; the mode is then unchanged
    */

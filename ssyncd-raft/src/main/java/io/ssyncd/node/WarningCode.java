@@ -97,7 +97,11 @@ public enum WarningCode {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
-  /** Creates a warning with this code and the given text. */
+  /**
+   * Creates a warning with this code and the given text.
+   *
+   * @param text the problem and its remedy
+   */
   public Warning with(String text) {
     return new Warning(word(), text);
   }

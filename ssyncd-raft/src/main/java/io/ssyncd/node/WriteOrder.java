@@ -50,6 +50,9 @@ public record WriteOrder(
   /**
    * Creates the parameters of the write with which a new leader restores all records to its proxy
    * or kernel.
+   *
+   * @param table the replicated state to write
+   * @param fence the condition that must stay true for the write to continue
    */
   public static WriteOrder ofPromotion(TableView table, Fence fence) {
     return new WriteOrder(

@@ -11,14 +11,16 @@ import java.util.TreeMap;
  *
  * @param result the overall outcome
  * @param dryRun whether this was a dry run
- * @param lastKnown whether the local replica was written without a read barrier
+ * @param lastKnown whether the local replica, which may be stale, was written without a read
+ *     barrier
  * @param stateAgeMs the maximum age of the written state: the time since this member was last known
  *     to be up to date, or since its startup snapshot if it has applied nothing newer; 0 after a
  *     read barrier
  * @param node this member's name
  * @param index the log index that the written state includes
  * @param term the Raft term when the write began
- * @param epoch the leader epoch when the write began
+ * @param epoch the leader epoch (the log index of the entry that started the leadership) when the
+ *     write began
  * @param durationMs the time from the request to the last read-back
  * @param scopes a report for each farm, table and map
  * @param errors messages about failed or incomplete writes

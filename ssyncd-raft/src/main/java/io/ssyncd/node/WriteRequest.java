@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param kinds the record kinds to write
  * @param scope the only farm, table or map to write; null for all
  * @param dryRun whether to only report what would change
- * @param lastKnown whether to write the local replica without a read barrier
- * @param force whether to also write to a Pound that this member is ingesting
+ * @param lastKnown whether to write the local replica, which may be stale, without a read barrier
+ * @param force whether to also write to a Pound whose sessions this member is currently replicating
  */
 public record WriteRequest(
     Set<Kind> kinds, @Nullable Scope scope, boolean dryRun, boolean lastKnown, boolean force) {

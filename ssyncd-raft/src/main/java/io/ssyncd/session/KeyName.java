@@ -26,8 +26,9 @@ public final class KeyName {
   private KeyName() {}
 
   /**
-   * Returns the pseudonym of a session key. The hash includes the service, so an attacker cannot
-   * submit a guessed key to another service and compare the pseudonyms.
+   * Returns the salted hash that replaces a session key in logs and reports. The hash also covers
+   * the farm, listener and service. An attacker therefore cannot confirm a guessed key by sending
+   * it to another Pound service and comparing the logged hashes.
    */
   public static String of(HttpKey key) {
     String service = key.farm() + '/' + key.listener() + '/' + key.service() + '/';

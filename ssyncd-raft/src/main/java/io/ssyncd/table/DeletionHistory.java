@@ -18,8 +18,8 @@ import java.util.OptionalLong;
  */
 final class DeletionHistory {
   /**
-   * The maximum number of remembered deletions. Stale local copies of records that were deleted
-   * earlier are no longer recognised.
+   * The maximum number of remembered deletions. Once a deletion is forgotten, a leftover copy of
+   * its record in Pound or the kernel is no longer recognised as deleted.
    */
   static final int MAX_DELETIONS = 65_536;
 

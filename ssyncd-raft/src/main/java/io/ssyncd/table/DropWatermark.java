@@ -44,8 +44,8 @@ public record DropWatermark(Target target, long atMs) {
    */
   public record Target(int kindCode, int scopeHash) {
     /**
-     * Returns the target for one farm, table or map, or for the whole record kind if {@code scope}
-     * is null.
+     * Identifies the records that a clear or purge command affects: one farm, table or map, or all
+     * records of the kind if {@code scope} is null.
      */
     public static Target of(Kind kind, @Nullable Scope scope) {
       if (scope == null) {
@@ -57,7 +57,10 @@ public record DropWatermark(Target target, long atMs) {
     }
   }
 
-  /** Clamps the time to the 48 bits that a request ID can hold. */
+  /**
+   * Clamps {@code atMs} to 48 bits, because the time is replicated inside the UUID that identifies
+   * a log command.
+   */
   public DropWatermark {
     atMs = Math.max(0, Math.min(atMs, MAX_MS));
   }
@@ -70,7 +73,10 @@ public record DropWatermark(Target target, long atMs) {
         Long.MIN_VALUE | (random << 32) | (target.scopeHash() & U32));
   }
 
-  /** Decodes the watermark in a request ID. Returns empty for an ordinary request ID. */
+  /**
+   * Extracts the time and target of an operator's clear or purge from a log command's request ID.
+   * Returns empty if the ID is an ordinary random UUID, which encodes neither.
+   */
   static Optional<DropWatermark> fromRequestId(UUID request) {
     if (request.version() != VERSION) {
       return Optional.empty();

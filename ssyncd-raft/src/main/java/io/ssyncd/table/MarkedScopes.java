@@ -20,7 +20,8 @@ public record MarkedScopes(long index, SortedMap<Scope, Marked> scopes) {
   }
 
   /**
-   * The summary of one farm, table or map.
+   * The record count and digest (checksum) of one farm, table or map at the log index of a
+   * comparison.
    *
    * @param records the number of records
    * @param digest the digest of the records as 16 hexadecimal digits, see {@link TableDigest}

@@ -26,7 +26,8 @@ import java.util.TreeMap;
  * @param cluster the name of the cluster that was backed up
  * @param member the member that saved the file
  * @param index the last log index included
- * @param epoch the index of the last applied OPEN entry
+ * @param epoch the log index of the last applied OPEN entry, with which a leader starts its
+ *     leadership
  * @param savedAtMs when the file was saved, in milliseconds since 1970
  * @param httpSessions the number of Pound sessions
  * @param recentEntries the number of xt_recent entries

@@ -184,7 +184,10 @@ public final class SessionTable implements TableView, StateMachine {
     listeners.add(listener);
   }
 
-  /** Removes a listener. A callback that has already started still completes. */
+  /**
+   * Unregisters a listener that was registered with {@link #onApplied}. A callback that has already
+   * started still completes.
+   */
   public void noMore(TableListener listener) {
     listeners.remove(listener);
   }
@@ -200,8 +203,8 @@ public final class SessionTable implements TableView, StateMachine {
   }
 
   /**
-   * Returns the number of pending {@link #awaitApplied} futures, at most {@value
-   * AppliedIndexWaiters#MAX_WAITERS}.
+   * Returns the number of {@link #awaitApplied} futures that still wait for a log index to be
+   * applied, at most {@value AppliedIndexWaiters#MAX_WAITERS}.
    */
   public int waiting() {
     return waiters.size();
@@ -215,14 +218,14 @@ public final class SessionTable implements TableView, StateMachine {
     return outcomes.get(outcome.ordinal());
   }
 
-  /** Returns how many mutations were applied since this process started. */
+  /** Returns how many record changes (mutations) were applied since this process started. */
   public long mutations() {
     return mutations.get();
   }
 
   /**
-   * Returns the most recent digest checkpoints, oldest first. A checkpoint is the checksum of the
-   * replicated state at a log index at which the members compare their state.
+   * Returns the most recent checksums of the replicated state, each taken at a log index at which
+   * the members compare their state. These digest checkpoints are ordered oldest first.
    */
   public List<TableMark> marks() {
     return withReadLock(s -> List.copyOf(s.digestCheckpoints));

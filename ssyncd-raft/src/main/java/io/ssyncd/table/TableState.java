@@ -218,7 +218,8 @@ final class TableState {
   private long metadataDigest() {
     StringBuilder text = new StringBuilder();
     text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
-    // NUL is a safe separator, because farm names cannot contain it.
+    // Append the names of the farms, and groups of tables or maps, whose replication was started
+    // (+) or stopped (-). NUL is a safe separator, because farm names cannot contain it.
     startedFeeds.forEach(feed -> text.append("\0+").append(feed));
     stoppedFeeds.forEach(feed -> text.append("\0-").append(feed));
     byte[] utf8 = text.toString().getBytes(StandardCharsets.UTF_8);

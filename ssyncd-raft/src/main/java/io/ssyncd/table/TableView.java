@@ -67,6 +67,8 @@ public interface TableView {
    * Returns an unordered point-in-time view of the records of one farm, table or map. Every access
    * decodes a record (about 0.1 microseconds), so iterate once and retain only the records you
    * need.
+   *
+   * @param scope the farm, table or map
    */
   List<SessionRecord> records(Scope scope);
 
@@ -74,6 +76,8 @@ public interface TableView {
    * Counts the records of one farm, table or map in groups, where possible without decoding every
    * record. The result maps one representative record of each group to the group's size. All
    * sessions of a group belong to the same Pound service, but one service may have several groups.
+   *
+   * @param scope the farm, table or map
    */
   default Map<SessionRecord, Integer> groups(Scope scope) {
     Map<SessionRecord, Integer> groups = new HashMap<>();
@@ -107,8 +111,8 @@ public interface TableView {
   long epoch();
 
   /**
-   * Returns the member whose record changes are accepted in the current epoch, or null if there is
-   * none.
+   * Returns the member whose record changes the cluster accepts in the current epoch (the period of
+   * one leader's writes), or null if there is none.
    */
   @Nullable String ingester();
 
@@ -121,6 +125,10 @@ public interface TableView {
    */
   String digest();
 
-  /** Returns the digest of the records of one farm, table or map. */
+  /**
+   * Returns the digest of the records of one farm, table or map.
+   *
+   * @param scope the farm, table or map
+   */
   String digest(Scope scope);
 }

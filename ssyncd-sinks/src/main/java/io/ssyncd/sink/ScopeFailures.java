@@ -27,7 +27,11 @@ public final class ScopeFailures {
     this.action = action;
   }
 
-  /** Records that the operation failed for the given table or map. */
+  /**
+   * Records that the operation failed for the given table or map.
+   *
+   * @param why the failure
+   */
   public void add(String table, IOException why) {
     IOException named =
         new IOException(noun + " " + table + " cannot be " + action + ": " + why, why);

@@ -65,6 +65,8 @@ public final class ScopeWarnings {
   /**
    * Marks the end of a write to the kernel, whether or not it succeeded. An earlier warning about a
    * written table or map is cleared, unless this write raised the warning again.
+   *
+   * @param order the write request that has ended
    */
   public void end(WriteOrder order) {
     warnings.putAll(found);

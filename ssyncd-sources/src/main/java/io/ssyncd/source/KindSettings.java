@@ -23,24 +23,70 @@ public interface KindSettings {
   /** Returns a nested section, which is empty if the file does not contain it. */
   KindSettings section(String key);
 
+  /**
+   * Returns the key's value as a string, or {@code fallback} if the key is missing or its value is
+   * invalid.
+   *
+   * @param fallback the default value
+   */
   String string(String key, String fallback);
 
+  /** Returns the key's value as a string, or empty if the key is missing. */
   Optional<String> string(String key);
 
   /** Returns a mandatory string. If the key is missing, records an error and returns {@code ""}. */
   String required(String key);
 
+  /**
+   * Returns the key's value as a boolean, or {@code fallback} if the key is missing or its value is
+   * invalid.
+   *
+   * @param fallback the default value
+   */
   boolean bool(String key, boolean fallback);
 
+  /**
+   * Returns the key's value as an integer, or {@code fallback} if the key is missing or its value
+   * is invalid or out of range.
+   *
+   * @param fallback the default value
+   * @param least the minimum allowed value, inclusive
+   * @param most the maximum allowed value, inclusive
+   */
   int integer(String key, int fallback, int least, int most);
 
+  /**
+   * Returns the key's value as a duration, or {@code fallback} if the key is missing or its value
+   * is invalid or out of range.
+   *
+   * @param fallback the default value
+   * @param least the minimum allowed value, inclusive
+   * @param most the maximum allowed value, inclusive
+   */
   Duration duration(String key, Duration fallback, Duration least, Duration most);
 
+  /**
+   * Returns the key's value as a file system path, or {@code fallback} if the key is missing. An
+   * empty or invalid path is recorded as an error.
+   *
+   * @param fallback the default value
+   */
   Path path(String key, String fallback);
 
+  /**
+   * Returns the key's value as a list of strings, or {@code fallback} if the key is missing or its
+   * value is invalid.
+   *
+   * @param fallback the default value
+   */
   List<String> strings(String key, List<String> fallback);
 
-  /** Returns the enum constant whose lower-case name is the key's value. */
+  /**
+   * Returns the enum constant whose lower-case name is the key's value.
+   *
+   * @param fallback the default value
+   * @param type the enum's class
+   */
   <E extends Enum<E>> E word(String key, E fallback, Class<E> type);
 
   /**

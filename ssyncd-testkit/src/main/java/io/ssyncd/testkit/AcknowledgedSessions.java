@@ -21,8 +21,9 @@ public final class AcknowledgedSessions implements AutoCloseable {
   private final Map<Long, WatchStream> streamsByPid = new HashMap<>();
 
   /**
-   * Starts watching each running daemon that is not watched yet. The daemons must already accept
-   * control connections.
+   * Starts collecting the keys of committed sessions from each running daemon, by opening a {@code
+   * watch} stream on its control socket. Daemons that already have a stream are skipped. The
+   * daemons must already accept control connections.
    */
   public AcknowledgedSessions startCollectingCommittedKeys(DaemonCluster cluster) {
     try {

@@ -22,7 +22,10 @@ import java.util.stream.Stream;
  * @param restarted which Pounds are restarted once all balancers have the edited file
  */
 public record FarmChange(String name, Farm before, Farm after, RestartedPounds restarted) {
-  /** Selects which Pounds are restarted with the edited pound.cfg before the failover. */
+  /**
+   * Selects which members' Pounds the test restarts after it edits pound.cfg and before it triggers
+   * a failover.
+   */
   public enum RestartedPounds {
     /** No Pound is restarted, and pound.cfg is not rewritten. */
     UNTOUCHED,

@@ -36,7 +36,10 @@ public final class KeepalivedExample {
     example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
   }
 
-  /** Returns the example's text, without the real-time settings if this host cannot grant them. */
+  /**
+   * Returns the text of the example keepalived.conf. Its real-time scheduling settings are omitted
+   * if this process lacks {@code CAP_SYS_RESOURCE}.
+   */
   public String text() {
     return example;
   }
@@ -125,8 +128,9 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Adapts the example keepalived.conf to the ssyncd setting {@code promotion.gate = priority}, by
-   * changing the track file's initial value and weight.
+   * Changes the initial value and weight of the track file in the example keepalived.conf, so that
+   * a member that is not ready only gets a lower VRRP priority. This matches the ssyncd setting
+   * {@code promotion.gate = priority}.
    */
   public static String adaptTrackFileToLowerVrrpPriority(String example) {
     return replaceRequired(

@@ -237,7 +237,8 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /**
-   * Builds a CLEAR frame for the farm. Its ids are the garbage values captured from the C++ ssyncd.
+   * Builds a CLEAR frame, which makes a backup delete all of the farm's sessions. The C++ ssyncd
+   * sends garbage in the frame's ID fields, so those bytes are copied from captured traffic.
    */
   private static byte[] clearFrame(String farm) {
     byte[] captured = Arrays.copyOf(ProtocolCaptures.readCapture("51"), 22);
@@ -269,8 +270,9 @@ public final class LegacyMasterSimulator implements AutoCloseable {
   }
 
   /**
-   * Encodes an xt_recent frame as the C++ ssyncd does. The table name's length includes a NUL that
-   * is not sent.
+   * Encodes a change of an xt_recent entry as the legacy C++ ssyncd does. The frame ends with a
+   * length byte and the table name. The length byte counts a terminating NUL, although no NUL is
+   * sent.
    */
   public static byte[] recentFrame(
       int action, String table, String ip, int ttl, int index, long... jiffies) {
@@ -321,7 +323,10 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       return appendByte(text.length()).appendBytes(encodeLatin1(text));
     }
 
-    /** Appends a 32-bit id with only its low byte set, which reproduces a bug of the C++ ssyncd. */
+    /**
+     * Appends a listener, service or backend ID as a 32-bit little-endian number. Only the ID's
+     * lowest byte is kept, to reproduce a bug of the legacy C++ ssyncd.
+     */
     FrameBuilder appendIdTruncatedToLowByte(int id) {
       return appendByte(id).appendByte(0).appendByte(0).appendByte(0);
     }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemberPound implements AutoCloseable {
   /**
-   * The last access time that marks ssyncd's probe (canary) session. ssyncd writes that session to
-   * Pound to check that Pound sends session events.
+   * ssyncd writes a dummy session to Pound to check that Pound sends session events. That session
+   * is recognised by having this last-access time.
    */
   private static final long CANARY_LAST_ACCESS = 1;
 
@@ -91,12 +91,18 @@ public final class MemberPound implements AutoCloseable {
     return runSimulatorCommand("stats").contains("deaf=true");
   }
 
-  /** Returns the number of sessions in Pound, including ssyncd's canary (probe) sessions. */
+  /**
+   * Returns the number of sessions in Pound, including the dummy sessions that ssyncd writes to
+   * check that Pound sends session events.
+   */
   public int sessionCount() {
     return Integer.parseInt(runSimulatorCommand("count"));
   }
 
-  /** Returns Pound's sessions as sorted dump lines, excluding ssyncd's canary (probe) sessions. */
+  /**
+   * Returns Pound's sessions as one line of text each, sorted. Omits the dummy sessions that ssyncd
+   * writes to check that Pound sends session events.
+   */
   public List<String> sessions() {
     try {
       return process().sessions().stream()

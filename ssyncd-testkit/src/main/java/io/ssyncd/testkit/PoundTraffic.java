@@ -56,11 +56,12 @@ public final class PoundTraffic {
   }
 
   /**
-   * Makes one request and returns the response's headers and body.
+   * Sends one HTTP request to Pound and returns the response's headers and body.
    *
-   * @param listenerAddress the listener's address
+   * @param listenerAddress the address of Pound's listener
    * @param path the service's URL path
-   * @param key see {@link #request}; for {@link SimulatorSessionType#IP}, any address of this host
+   * @param key the session key: an address of this host for {@link SimulatorSessionType#IP};
+   *     otherwise bytes without spaces or line breaks
    */
   public static String fetchResponse(
       InetSocketAddress listenerAddress, Farm.Service targetService, String path, byte[] key)

@@ -96,7 +96,10 @@ public record SyncFrame(
     return frame;
   }
 
-  /** Encodes the frame with an arbitrary value in the length field. Pound itself always sends 5. */
+  /**
+   * Encodes the frame with the given value in the header's length field, even if that value is
+   * wrong. A real Pound always puts 5 in that field, regardless of the frame's length.
+   */
   public byte[] encode(int lengthFieldValue) {
     byte[] name = farm.getBytes(StandardCharsets.UTF_8);
     ByteBuffer b = ByteBuffer.allocate(64 + name.length + key.length + content.length);

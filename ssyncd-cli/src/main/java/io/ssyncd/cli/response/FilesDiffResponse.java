@@ -70,8 +70,9 @@ public final class FilesDiffResponse extends JsonView {
     }
 
     /**
-     * Returns a file attribute's value in the baseline of the diff, which is a published version or
-     * another member's files. Returns a dash if the baseline has no such value.
+     * Returns the value of a file attribute on the old side of the diff, or a dash if there is
+     * none. The old side is the published version or the other member with which the local files
+     * are compared.
      */
     public String oldValue(String attribute) {
       return field("before").path(attribute).asText("-");

@@ -47,7 +47,7 @@ public final class FilesStatusResponse extends JsonView {
       return field(PENDING_VERSION).isObject();
     }
 
-    /** Returns the file set version whose publication is still in progress. */
+    /** Returns the new version of the file set that is still being distributed to the members. */
     public FileSetVersionView pendingVersion() {
       return new FileSetVersionView(field(PENDING_VERSION));
     }

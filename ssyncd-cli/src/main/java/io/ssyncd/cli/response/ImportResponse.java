@@ -77,14 +77,18 @@ public final class ImportResponse extends JsonView {
     }
 
     /**
-     * Returns how many of the legacy master's messages the import skipped because they only updated
-     * a record's last-used time.
+     * Returns how many messages from the legacy C++ master the import skipped because they only
+     * updated a record's last-used time. The setting {@code http.thinning} limits how often such
+     * updates are replicated.
      */
     public long skippedTimestampUpdateCount() {
       return field("thinned").asLong();
     }
 
-    /** Returns how many messages were ignored because the cluster already had a newer record. */
+    /**
+     * Returns how many records from the legacy C++ master the import ignored because the cluster
+     * already had a newer version of the record.
+     */
     public long outdatedMessageCount() {
       return field("older").asLong();
     }
@@ -93,28 +97,35 @@ public final class ImportResponse extends JsonView {
       return field("expired").asLong();
     }
 
-    /** Returns how many of the legacy master's deletions were applied. */
+    /**
+     * Returns how many records the import deleted from the cluster because the legacy C++ master
+     * had deleted them.
+     */
     public long appliedDeletions() {
       return field("removed").asLong();
     }
 
     /**
-     * Returns how many record deletions the import has received from the legacy C++ master but not
-     * yet processed.
+     * Returns how many record deletions from the legacy C++ master are still waiting to be applied
+     * to the cluster. The import delays deletions, because they may be a symptom of that master's
+     * failure.
      */
     public long pendingDeletions() {
       return field("held").asLong();
     }
 
     /**
-     * Returns how many record deletions from the legacy C++ master the import did not apply to the
-     * cluster.
+     * Returns how many record deletions from the legacy C++ master the import discarded, for
+     * example because the record reappeared or the cluster had a newer version.
      */
     public long skippedDeletionCount() {
       return field("kept").asLong();
     }
 
-    /** Returns the number of refused messages by reason. */
+    /**
+     * Returns how many records from the legacy C++ master the import rejected as invalid, keyed by
+     * the reason.
+     */
     public Map<String, Long> refusedByReason() {
       return toCountsByFieldName(field("refused"));
     }

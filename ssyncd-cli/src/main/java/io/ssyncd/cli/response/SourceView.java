@@ -37,9 +37,9 @@ public final class SourceView extends ScopeView {
   }
 
   /**
-   * Returns the number of local records that are not replicated because they existed before this
-   * member became leader. A setting such as {@code http.adopt} decides whether such records are
-   * replicated.
+   * Returns how many records were already in this host's Pound or kernel when this member became
+   * leader, and were not added to the replicated state. A setting such as {@code http.adopt}
+   * decides whether a new leader adds such records.
    */
   public long unreplicatedPreLeadershipRecordCount() {
     return field("notAdopted").asLong();

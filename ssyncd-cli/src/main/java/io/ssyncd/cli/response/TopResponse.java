@@ -87,7 +87,10 @@ public final class TopResponse extends ClusterView {
       return json().hasNonNull(INGESTING_MS);
     }
 
-    /** Returns how many milliseconds the new leader took to begin replicating its local changes. */
+    /**
+     * Returns how many milliseconds the new leader took to begin replicating the changes that occur
+     * in its own Pound and kernel, such as new sessions.
+     */
     public long replicationStartDelayMs() {
       return field(INGESTING_MS).asLong();
     }

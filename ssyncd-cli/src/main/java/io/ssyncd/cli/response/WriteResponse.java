@@ -109,7 +109,10 @@ public final class WriteResponse extends JsonView {
       return stringListField("examples");
     }
 
-    /** Returns a sample of what a dry run would do. */
+    /**
+     * Returns descriptions of some of the changes that {@code ssyncdctl write} would make, if the
+     * command was a dry run.
+     */
     public List<String> plannedChanges() {
       return stringListField("planned");
     }

@@ -9,7 +9,10 @@ import io.ssyncd.ctl.view.FileSetText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Implements {@code ssyncdctl files dismiss}, which clears the warning about conflict copies. */
+/**
+ * Implements {@code ssyncdctl files dismiss}, which clears the warning that ssyncd overwrote
+ * locally edited files and saved copies of them.
+ */
 @Command(
     name = "dismiss",
     description = {

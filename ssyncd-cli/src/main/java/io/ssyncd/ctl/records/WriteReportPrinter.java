@@ -173,7 +173,10 @@ final class WriteReportPrinter {
     return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
   }
 
-  /** Appends the sample changes of a dry run, followed by the number of changes not listed. */
+  /**
+   * Appends the changes that the daemon listed as examples of what a dry run would write. Then
+   * appends the number of remaining changes, as in "and 5 more".
+   */
   private static void appendPlannedChanges(ScopeReportView scope, List<String> lines) {
     List<String> planned = scope.plannedChanges();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));

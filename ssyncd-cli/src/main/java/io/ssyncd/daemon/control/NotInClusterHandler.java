@@ -14,7 +14,10 @@ import java.time.Instant;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Responds to control socket requests while this daemon is waiting to take part in its cluster. */
+/**
+ * Responds to control socket requests while this daemon cannot take part in its cluster yet, for
+ * example while it waits for free disk space or for its join request to be accepted.
+ */
 public final class NotInClusterHandler implements ControlRequestDispatcher {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 

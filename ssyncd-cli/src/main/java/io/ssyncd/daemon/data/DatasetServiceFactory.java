@@ -13,7 +13,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Creates the dataset service on this host from settings that have a {@code data} section. */
+/**
+ * Creates the service that replicates ZFS and btrfs datasets, from the configuration section {@code
+ * data}.
+ */
 public final class DatasetServiceFactory {
   private DatasetServiceFactory() {}
 

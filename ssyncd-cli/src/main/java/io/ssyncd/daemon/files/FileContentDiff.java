@@ -105,9 +105,9 @@ final class FileContentDiff {
   }
 
   /**
-   * Reads a file's contents from the file set's directory, because unpublished edits exist only
-   * there. If the file has become a symbolic link or no longer matches the hash in {@code entry},
-   * reads ssyncd's stored copy of the contents instead.
+   * Reads a file's contents from disk, so that the diff includes local edits that have not been
+   * replicated yet. If the file on disk is no longer a regular file with the hash in {@code entry},
+   * reads the contents with that hash from ssyncd's content store instead.
    */
   private byte[] readLocalFileContents(TreeEntry entry) throws IOException {
     Path file = set.path().resolve(entry.path());

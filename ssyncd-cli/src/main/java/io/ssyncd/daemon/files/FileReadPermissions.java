@@ -54,10 +54,8 @@ final class FileReadPermissions {
   }
 
   /**
-   * Returns who can enter the entry's parent directory: the "group read" mode bit stands for the
-   * group, and the "others read" bit for all other users. Returns 0 if the parent directory has not
-   * been processed yet. That is unusual, because a file list names each directory before its
-   * contents.
+   * Returns who can enter the entry's parent directory, as a mask of {@link #GROUP} and {@link
+   * #OTHERS}. Returns 0 (only the owner) if no mask has been computed for that directory.
    */
   private int readMaskOfParentDirectory(TreeEntry entry) {
     int slash = entry.path().lastIndexOf('/');

@@ -67,9 +67,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     FileContentDiff lines =
         new FileContentDiff(sets, set.set(), before, live, reveal ? 0 : readers);
     List<TreeDiff.Change> changes = TreeDiff.findChanges(before, live);
-    // Report separately the local files that this member cannot replicate. Comparing the file lists
-    // misses changes to these files, because the local file list still describes their last
-    // published state.
+    // Find the local files that cannot be replicated at present, such as files that are still being
+    // written. The comparison of "before" and "live" misses them, because "live" lists such files
+    // in their last replicated state and not as they are on disk.
     List<WithheldPath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =

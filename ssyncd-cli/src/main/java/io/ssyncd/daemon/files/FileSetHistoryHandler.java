@@ -47,8 +47,8 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
   }
 
   /**
-   * Returns the versions that changed the given path relative to their predecessor. Refused and
-   * dry-run versions are omitted, because they were never installed.
+   * Returns the file set versions in which the given path differs from the preceding version.
+   * Refused and dry-run versions are omitted, because they were never installed.
    */
   private List<FileSetVersion> versionsChangingPath(
       String name, String path, List<FileSetVersion> all, ControlResponse reply)

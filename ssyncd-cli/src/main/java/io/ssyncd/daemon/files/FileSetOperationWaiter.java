@@ -65,8 +65,8 @@ final class FileSetOperationWaiter {
   }
 
   /**
-   * Returns a progress message with the current stage of the file set's pending version and the
-   * members that have not finished.
+   * Returns a progress message for the distribution of a new file set version. The message names
+   * the current stage and the members that have not finished.
    */
   static String describeProgress(FileSets sets, String name) {
     FileSetStatus status =

@@ -137,7 +137,10 @@ final class FileSetPublishHandlers {
     }
   }
 
-  /** Waits for the publication to finish, and sends the outcome to the client. */
+  /**
+   * Waits until a new file set version has been distributed to the members or has been rejected,
+   * and sends the outcome to the client.
+   */
   private static void awaitPublicationAndReply(
       FileSets sets,
       FileSetStatus statusBeforePublication,
@@ -156,7 +159,11 @@ final class FileSetPublishHandlers {
         FileSetJson.versionDocument(outcome).put("set", name).put("result", result));
   }
 
-  /** Returns the value of the JSON field {@code result} for a finished publication. */
+  /**
+   * Returns the outcome of publishing a file set version, for the JSON field {@code result}: {@code
+   * live} (installed), {@code unchanged}, {@code dry-run}, {@code dropped} (refused) or {@code
+   * back} (rolled back).
+   */
   static String publicationResultName(
       @Nullable FileSetVersion before, FileSetVersion outcome, boolean dryRun) {
     return switch (outcome.state()) {

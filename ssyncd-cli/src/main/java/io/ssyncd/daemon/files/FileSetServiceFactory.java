@@ -19,8 +19,9 @@ public final class FileSetServiceFactory {
   private FileSetServiceFactory() {}
 
   /**
-   * Creates the service without starting it or touching the disk, because another daemon may still
-   * own the data directory. Every member runs the service, even a member that holds no file set.
+   * Creates the file set service without starting it. This method does not write to the disk,
+   * because another daemon may still own the data directory. Every member runs the service, even a
+   * member that stores no file set.
    */
   public static ClusterService create(Settings settings, List<FileSet> sets) {
     LogConfig cluster = settings.node().log();

@@ -46,8 +46,8 @@ public final class LegacyCommandTranslator {
   }
 
   /**
-   * A response to the legacy C++ ssyncdctl. Until it is closed, the response counts towards the
-   * memory limit that all responses share.
+   * A response to the legacy C++ ssyncdctl. The total size of all such responses in memory is
+   * limited, and closing a response frees its share of that limit.
    */
   interface LegacyResponse extends AutoCloseable {
     /**

@@ -83,8 +83,9 @@ public final class LegacyCompatibility implements StatusPart, NodeChange.Listene
   }
 
   /**
-   * Starts the configured listeners for backups that run the legacy C++ ssyncd and for the legacy
-   * ssyncdctl. The node must already be running.
+   * Starts listening for connections from the legacy C++ programs, if configured: backup daemons
+   * connect over TCP, and the legacy ssyncdctl connects to a Unix socket. The node must already be
+   * running.
    */
   public void start() {
     Settings.Legacy wanted = settings.legacy();

@@ -8,9 +8,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * A request from the legacy C++ ssyncdctl. The wire format is {@code ef ab | 07 | len u16 | command
- * u8}, followed for some commands by {@code n u8, name[n]}. The length field is the size of the
- * entire request.
+ * A request from the legacy C++ ssyncdctl. On the wire, a request consists of:
+ *
+ * <ul>
+ *   <li>the three fixed bytes {@code ef ab 07};
+ *   <li>the size of the entire request (2 bytes, little-endian);
+ *   <li>the command number (1 byte);
+ *   <li>for some commands, the length of a name (1 byte) followed by that name.
+ * </ul>
  *
  * @param command the requested operation
  * @param name the farm or table name; empty if the command takes no name
@@ -26,7 +31,7 @@ record LegacyControlRequest(Command command, String name) {
   private enum ArgumentType {
     NONE,
 
-    /** The name of a farm or a table. */
+    /** The request carries the name of a Pound farm or an xt_recent table as its argument. */
     NAME
   }
 

@@ -9,7 +9,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Exports the metrics that are specific to Pound, xt_recent or nftables endpoints. Each metric name
+ * Exports the metrics that apply to only one of Pound, xt_recent and nftables. Each metric name
  * gets the prefix {@code ssyncd_}.
  */
 final class RecordKindSpecificMetrics {

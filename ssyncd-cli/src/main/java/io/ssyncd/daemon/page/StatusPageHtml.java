@@ -10,11 +10,11 @@ import java.util.Base64;
 
 /**
  * The status page as one HTML document with inline style and script. Its Content-Security-Policy
- * allows only that style and script, allows requests only to this host, and forbids turning strings
- * into markup.
+ * allows only that style and script, allows requests only to this host, and forbids scripts to
+ * insert strings as HTML (as with {@code innerHTML}).
  *
- * @param contentHash identifies this version of the page; an open page reloads itself when the
- *     server reports a different value
+ * @param contentHash identifies this version of the page; a page that is open in a browser reloads
+ *     itself when the server reports a different hash
  */
 record StatusPageHtml(HttpResponseBody body, String contentSecurityPolicy, String contentHash) {
   static StatusPageHtml load() {

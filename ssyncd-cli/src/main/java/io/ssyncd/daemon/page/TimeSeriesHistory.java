@@ -79,8 +79,9 @@ final class TimeSeriesHistory {
   }
 
   /**
-   * Creates a time series whose newest sample is the given value. Earlier intervals are filled with
-   * 0, or marked as unknown if sampling had not started yet.
+   * Creates a time series whose newest sample is the given value. The new series gets 0 for the
+   * earlier intervals, except that intervals before this history's first sample are marked as
+   * unknown.
    */
   private int[] newSeries(long value) {
     int[] values = new int[STEPS];

@@ -118,8 +118,10 @@ public final class BackgroundLauncher {
   }
 
   /**
-   * Creates the file if it is missing. An existing file is reused, unless it is a link that another
-   * user could have planted.
+   * Creates the log file if it is missing, and otherwise reuses the existing file.
+   *
+   * @throws IOException if the file cannot be created, or is a link that another user could have
+   *     planted
    */
   static void createOrCheckLogFile(Path file) throws IOException {
     try {

@@ -34,13 +34,14 @@ final class PairBackupStartup {
   }
 
   /**
-   * Returns the settings for a backup that already has data, or empty if the backup must first join
-   * the cluster.
+   * Returns the daemon settings if this backup member's data directory shows that it has joined the
+   * cluster before. Returns empty if the member must first join.
    */
   Optional<Settings> loadSettingsIfAlreadyJoined() throws PairStartupException {
     if (node.identity().isEmpty()) {
-      // Save the command-line options in the data directory before joining the cluster. The saved
-      // options tell the next start that "ssyncd -M" or "ssyncd -B" created the directory.
+      // Save the command-line options in the data directory before joining the cluster. At the next
+      // start, the presence of that file shows that the directory belongs to a member started with
+      // "ssyncd -M" or "ssyncd -B", and not with a configuration file.
       node.savedOptions().write(node.options().dataDir());
       return Optional.empty();
     }
@@ -94,9 +95,9 @@ final class PairBackupStartup {
   }
 
   /**
-   * Returns the options saved in the data directory as command-line flags, for the instructions on
-   * rejoining the cluster. Those instructions move the data directory away, so the operator must
-   * pass the options again.
+   * Returns the options saved in the data directory as command-line flags. The flags appear in the
+   * error message that tells the operator how to rejoin the cluster. Rejoining requires an empty
+   * data directory, so the operator must pass the saved options again.
    */
   private String savedOptionsAsFlags() {
     SavedPairOptions saved = node.savedOptions();

@@ -7,9 +7,9 @@ import java.util.HexFormat;
 import java.util.TreeMap;
 
 /**
- * Implements {@code ssyncd -M}, which starts this host as the master of a two-member pair,
- * initially as a single-member cluster. Existing data in the data directory is kept, but the
- * cluster gets a new name so that its former members are rejected.
+ * Implements {@code ssyncd -M}, which starts a new single-member cluster that a second host can
+ * join as a backup. If this host belonged to a cluster before, its data is kept. The new cluster
+ * gets a new random name, so that members of the previous cluster are rejected.
  */
 final class PairMasterStartup {
   private static final int ID_BYTES = 6;

@@ -297,7 +297,10 @@ record PairMemberConfig(
     text.append('\n');
   }
 
-  /** Returns the security warnings that are logged at every start in pair mode. */
+  /**
+   * Returns the security warnings that are logged at every start in pair mode (two members without
+   * a configuration file).
+   */
   private List<Warning> warnings() throws PairStartupException {
     List<Warning> all = new ArrayList<>();
     boolean loopback = isLoopback(ownAddress);

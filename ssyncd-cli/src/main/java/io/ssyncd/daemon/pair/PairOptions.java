@@ -12,7 +12,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/** The command-line options of pair mode: the flags of the legacy C++ ssyncd and some additions. */
+/**
+ * The command-line options of pair mode (two members without a configuration file). They consist of
+ * the flags of the legacy C++ ssyncd and some additions.
+ */
 public final class PairOptions {
   /**
    * The key file that is used if no option names one. Scripts written for the legacy C++ ssyncd
@@ -106,8 +109,9 @@ public final class PairOptions {
   private @Nullable Path poundSockets;
 
   /**
-   * Validates the options and returns whether {@code -M} or {@code -B} was given. Without either
-   * flag, other pair mode options are a usage error.
+   * Validates the options and returns whether {@code -M} (master) or {@code -B} (backup) was given.
+   * These flags select pair mode, in which two members run without a configuration file. Without
+   * either flag, any other option of this class is a usage error.
    */
   public boolean isPairModeRequested() {
     if (master && backup) {

@@ -18,8 +18,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Converts the pair mode options into daemon settings. A backup may first have to wait for its
- * master.
+ * Builds the daemon settings from the command line in pair mode (two members without a
+ * configuration file). A new backup member first waits until the master accepts its join request.
  */
 public final class PairStartup {
   private static final Duration PREVIOUS_DAEMON_TIMEOUT = Duration.ofSeconds(10);
@@ -36,11 +36,12 @@ public final class PairStartup {
   private PairStartup() {}
 
   /**
-   * Determines this member's settings. A backup without data blocks until the master accepts its
-   * join request, and serves the control socket meanwhile.
+   * Determines this member's settings. On a backup member that has never joined the cluster, this
+   * method blocks until the master accepts the join request. Meanwhile it responds to {@code
+   * ssyncdctl} on the control socket.
    *
-   * @param onControlSocketReady called once a waiting backup serves its control socket
-   * @return empty if a quit command arrived during the wait
+   * @param onControlSocketReady called when the control socket has been opened for that wait
+   * @return the settings, or empty if a quit command arrived during the wait
    * @throws PairStartupException if the options or the data directory do not allow the member to
    *     start
    */

@@ -3,7 +3,10 @@ package io.ssyncd.daemon.pair;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.DiskErrors;
 
-/** Thrown when a member cannot start in pair mode. The message tells the operator what to fix. */
+/**
+ * Thrown when a member cannot start in pair mode (two members without a configuration file). The
+ * message tells the operator what to fix.
+ */
 public final class PairStartupException extends Exception {
   private static final long serialVersionUID = 1L;
 

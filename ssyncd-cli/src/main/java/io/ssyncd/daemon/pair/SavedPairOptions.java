@@ -24,12 +24,14 @@ import java.util.TreeMap;
 import java.util.function.Function;
 
 /**
- * The pair mode options of earlier starts, saved in the file {@code pair} in the data directory.
- * They are needed because a failover script passes only {@code ssyncd -d -M -p 9999}.
+ * The command-line options of earlier starts in pair mode (two members without a configuration
+ * file), saved in the file {@code pair} in the data directory. They are saved because a failover
+ * script restarts the daemon with only {@code ssyncd -d -M -p 9999}, and does not repeat the other
+ * options.
  *
  * @param master the master's last address, as {@code host:port}
  * @param bind this member's address, if one was given
- * @param keyFile the file with the shared key
+ * @param keyFile the file with the key that both members share
  * @param insecure whether the operator chose to run without a key
  * @param poundConfig the path pattern of each farm's pound.cfg
  * @param poundSockets the directory of Pound's sockets
@@ -70,8 +72,8 @@ record SavedPairOptions(
   }
 
   /**
-   * Returns whether the data directory has saved options, which marks the directory as used by pair
-   * mode.
+   * Returns whether the data directory contains saved command-line options. If so, the directory
+   * belongs to a member in pair mode (two members without a configuration file).
    */
   static boolean existsIn(Path directory) {
     return Files.exists(file(directory));

@@ -11,9 +11,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Validates the configured locations of ZFS datasets and btrfs subvolumes. A failover renames and
- * replaces an entire dataset, so no other configured location may overlap with a dataset or with
- * the location that stores its replica. Several datasets may store their replicas in one location.
+ * Validates the configured locations of ZFS datasets and btrfs subvolumes. Each dataset has a live
+ * location, where applications write, and a replica location, where the received copies are stored.
+ *
+ * <p>These locations must not overlap with any other configured location, because a failover
+ * renames and replaces an entire dataset. As an exception, several datasets may share one replica
+ * location.
  */
 final class DatasetLocationValidator {
   private static final Pattern COMPONENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.:-]*");
@@ -36,7 +39,10 @@ final class DatasetLocationValidator {
     this.paths = paths;
   }
 
-  /** Validates the dataset's locations, and records any errors in the section. */
+  /**
+   * Validates the dataset's writable location and the location of its replicas. Records any errors
+   * in the given configuration section.
+   */
   void validateLocations(Dataset set, ConfigSection section) {
     switch (set.fileSystem()) {
       case ZFS -> validateZfsLocations(set, section);

@@ -13,8 +13,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads the configuration section {@code promotion}, which sets the types of records that a new
- * leader writes to its Pound and kernel, and the coordination with keepalived.
+ * Reads the configuration section {@code promotion}. The section selects the types of records that
+ * a new leader writes to its Pound and kernel. It also configures how ssyncd coordinates with
+ * keepalived.
  */
 final class PromotionSection {
   private PromotionSection() {}

@@ -92,8 +92,8 @@ final class ReplicatedPathValidator {
   }
 
   /**
-   * Validates and reserves a file set's path. Returns an error message, or empty if the path is
-   * valid.
+   * Validates a file set's path, and remembers the path so that directories validated later cannot
+   * overlap with it. Returns an error message, or empty if the path is valid.
    *
    * @param programs the file set's check and reload programs
    */
@@ -107,8 +107,9 @@ final class ReplicatedPathValidator {
   }
 
   /**
-   * Validates and reserves the path of a replicated directory. Returns an error message, or empty
-   * if the path is valid.
+   * Validates the path of a replicated directory, and remembers the path so that directories
+   * validated later cannot overlap with it. Returns an error message, or empty if the path is
+   * valid.
    *
    * @param name describes the directory in error messages, after the words "overlaps with"
    */

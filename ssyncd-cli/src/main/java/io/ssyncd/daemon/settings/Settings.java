@@ -56,7 +56,12 @@ public record Settings(
     values = Collections.unmodifiableSortedMap(unprefixedValues);
   }
 
-  /** Returns a copy with the given node configuration and warnings. */
+  /**
+   * Returns a copy with the given node configuration and warnings.
+   *
+   * @param other the node configuration of the copy
+   * @param newWarnings the warnings of the copy
+   */
   public Settings with(NodeConfig other, List<Warning> newWarnings) {
     return new Settings(
         other,
@@ -103,8 +108,8 @@ public record Settings(
   }
 
   /**
-   * Returns the configured factory of the given class. The legacy compatibility code uses this
-   * method to find the Pound and xt_recent settings.
+   * Returns the endpoint factory of a configured record kind, selected by the factory's class. The
+   * legacy compatibility code uses this method to find the Pound and xt_recent settings.
    */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();

@@ -11,7 +11,10 @@ enum StandbySyncMode {
   /** Records are also written continuously while this member is a follower. */
   CONTINUOUS;
 
-  /** Reads the mode from the section's key {@code materialise}. The default is continuous. */
+  /**
+   * Reads the configuration key {@code materialise}, which selects when replicated records are
+   * written to the local Pound or kernel. The default is {@link #CONTINUOUS}.
+   */
   static StandbySyncMode read(ConfigSection section) {
     String text = section.string("materialise", CONTINUOUS.configValue());
     for (StandbySyncMode word : values()) {

@@ -17,14 +17,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one dataset in the Raft log. Only the leader writes it, and always replaces it
+ * The metadata of one dataset in the Raft log. Only the leader writes it, and always replaces it
  * completely.
  *
- * @param epoch the epoch of the leader that wrote it
- * @param liveMember the name of that leader, on which the dataset is live
- * @param liveId the ID that distinguishes the live dataset from other data at the same location
+ * @param epoch identifies the leader that wrote it, by the Raft log index at which its leadership
+ *     began
+ * @param liveMember the name of that leader, on which the dataset is live (writable)
+ * @param liveId the ZFS GUID or btrfs UUID that distinguishes the live dataset from other data at
+ *     the same location
  * @param origin a description of how the dataset went live
- * @param generations the retained generations, oldest first; each descends from the earlier ones.
+ * @param generations the retained snapshots, oldest first; each descends from the earlier ones.
  *     Never empty
  * @param replicas the replicas of the other balancers, by member name
  */
@@ -36,12 +38,13 @@ record DatasetCatalogue(
     List<Generation> generations,
     SortedMap<String, ReplicaState> replicas) {
   /**
-   * The recorded state of one member's replica.
+   * The state of one member's replica, as recorded in the Raft log.
    *
-   * @param newestComplete its newest complete generation
-   * @param diverged whether the live dataset does not descend from that generation
-   * @param offeredOrRollbackTarget the generation last offered to the member, which it may have by
-   *     now, or the one to which a diverged replica must rewind
+   * @param newestComplete the newest snapshot that the member has completely
+   * @param diverged whether that snapshot is missing from the history of the leader's dataset
+   * @param offeredOrRollbackTarget the snapshot last offered to the member, which the member may
+   *     have pulled by now. For a diverged replica, the snapshot to which the replica must roll
+   *     back
    * @param lastContactMs when the member was last reachable
    */
   record ReplicaState(
@@ -98,8 +101,8 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns a member's newest complete generation, or null if the member has none or its replica
-   * has diverged.
+   * Returns the newest snapshot that a member has completely. Returns null if the member has none,
+   * or if its replica has diverged from the history of the leader's dataset.
    */
   @Nullable Generation newestHeldBy(String member) {
     ReplicaState copy = replicas.get(member);

@@ -74,8 +74,8 @@ final class DatasetClusterAccess {
   }
 
   /**
-   * Waits until all committed log entries are applied, so that the disk is never changed on the
-   * basis of a stale catalogue (Raft paper, section 8).
+   * Waits until this member has applied all committed log entries, so that it never changes the
+   * disk on the basis of stale dataset metadata (Raft paper, section 8).
    */
   void awaitReadBarrier() throws IOException {
     BlockingWaits.awaitResult(link.barrier());

@@ -20,8 +20,10 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Serialises dataset catalogues and snapshot offers. Strings are encoded by {@link
- * DataOutput#writeUTF}.
+ * Serialises a dataset's metadata in the Raft log (its catalogue), and the snapshots offered for
+ * transfer. In the layout below, a generation is a snapshot, and a part is one ZFS dataset or btrfs
+ * subvolume. {@code pinned} is the snapshot last offered to a replica, or its rollback target.
+ * Strings are encoded by {@link DataOutput#writeUTF}.
  *
  * <pre>
  * catalogue:  epoch i64 | liveMember | liveId | origin | n u8, generation[n] | n u8, replica[n]

@@ -48,9 +48,9 @@ final class DatasetReplicaUpdater {
   }
 
   /**
-   * Returns whether the last replication cycle failed to clear the location that applications use,
-   * or failed to roll back the replica. A failover to this member needs the same two steps, so it
-   * would fail too.
+   * Returns whether the last replication cycle failed in one of two steps: moving data away from
+   * the writable dataset's location, or rolling back the replica. A failover to this member needs
+   * the same two steps, so it would fail too.
    */
   boolean hasFailedToPrepareLocalDisk() {
     return livePathBlocked;
@@ -111,8 +111,9 @@ final class DatasetReplicaUpdater {
       local.prune(now, heldGeneration);
       if (mode
           == SyncMode
-              // In periodic replication, enforce data.min-free even if no snapshot was pulled,
-              // because another dataset may need the disk space.
+              // In periodic replication, check the minimum free space (data.min-free) even if no
+              // snapshot was pulled. The check deletes an old snapshot if space is low, and another
+              // dataset may need that space.
               .ROUTINE) {
         local.requireFreeSpace(now, cluster::isReachable);
       }

@@ -27,7 +27,7 @@ record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedParts) 
     try {
       return new DatasetSnapshotResponse(newest, in.readBoolean());
     } catch (EOFException e) {
-      // Release 1.0.0 does not send the trailing "incomplete" flag.
+      // The response ended early: ssyncd 1.0.0 does not send the last field, hasUnreplicatedParts.
       return new DatasetSnapshotResponse(newest, /* hasUnreplicatedParts= */ false);
     }
   }

@@ -210,8 +210,8 @@ final class DatasetSupervisor {
         if (DatasetException.reasonOf(e) == DatasetException.FailureReason.REFUSED) {
           throw e;
         }
-        // Continue with the handover, because a failing disk is a good reason to move leadership
-        // away.
+        // Transfer leadership even though the snapshot failed. The cause may be a failing disk on
+        // this leader, which is a good reason to move leadership away.
         log.warn(
             "Dataset {}: could not take a snapshot before the handover: {}", set, e.getMessage());
       }

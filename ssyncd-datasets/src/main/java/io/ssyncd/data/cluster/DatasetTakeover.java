@@ -60,8 +60,9 @@ final class DatasetTakeover {
   }
 
   /**
-   * Takes over the dataset and returns its updated catalogue. The takeover is committed to the Raft
-   * log before the dataset becomes writable, so a deposed leader cannot make its copy writable.
+   * Makes the dataset writable on this new leader, and returns the dataset's updated metadata. The
+   * takeover is committed to the Raft log before the dataset becomes writable, so a deposed leader
+   * cannot make its copy writable.
    */
   DatasetCatalogue takeOverDataset(long leaderEpoch) throws IOException {
     epoch = leaderEpoch;

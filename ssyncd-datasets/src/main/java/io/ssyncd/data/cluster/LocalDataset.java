@@ -36,8 +36,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest snapshot generation that is complete on this disk and is an ancestor of the
-   * leader's copy, or null if there is none.
+   * Returns the newest snapshot that is complete on this disk and is part of the history of the
+   * leader's dataset, or null if there is none.
    */
   @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
@@ -152,8 +152,8 @@ final class LocalDataset {
   }
 
   /**
-   * Rolls the replica back to the last snapshot that it shares with the leader's history. Later
-   * local data is moved into a preserved copy instead of being deleted.
+   * Rolls the replica back to the last snapshot that it has in common with the leader's dataset.
+   * Later local data is set aside for the operator instead of being deleted.
    */
   void rewindToCommonAncestor(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
@@ -166,8 +166,8 @@ final class LocalDataset {
   }
 
   /**
-   * Returns whether a snapshot is an ancestor of the leader's copy. Both ID and name must match,
-   * because btrfs snapshots with different contents can share an ID.
+   * Returns whether a local snapshot is part of the history of the leader's dataset. Both ID and
+   * name must match, because btrfs snapshots with different contents can share an ID.
    */
   private static boolean isAncestorOfLiveDataset(DatasetSnapshot held, DatasetCatalogue catalogue) {
     return catalogue
@@ -276,8 +276,9 @@ final class LocalDataset {
   }
 
   /**
-   * Returns the newest local snapshot if it was never committed to the Raft log. Its creation time
-   * is unknown, so the time of the previous snapshot is used.
+   * Returns the newest local snapshot, provided that it was never committed to the Raft log. Its
+   * creation time is unknown, so the result uses the time at which the last committed snapshot was
+   * last known to be up to date.
    */
   private static Optional<Generation> findUncommittedGeneration(
       DatasetCatalogue catalogue, List<DatasetSnapshot> held) {

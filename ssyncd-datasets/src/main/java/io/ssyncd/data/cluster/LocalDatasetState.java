@@ -34,8 +34,8 @@ final class LocalDatasetState {
   volatile boolean takeoverFailed;
 
   /**
-   * The leader epoch in which the dataset became writable on this member, or 0 while it is not
-   * writable here.
+   * Identifies the leadership term in which the dataset became writable on this member, by the Raft
+   * log index at which that leadership began. It is 0 while the dataset is not writable here.
    */
   volatile long liveEpoch;
 

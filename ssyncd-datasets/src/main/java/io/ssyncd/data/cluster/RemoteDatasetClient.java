@@ -15,17 +15,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends requests about one dataset to another balancer. A request consists of the format version
  * (u8), the request type (u8), the dataset name and the arguments. A response begins with the
- * format version.
+ * format version. The request types are:
  *
  * <ul>
- *   <li>OFFER takes the requester's newest snapshot generation and a generation whose transfer
- *       should be resumed, both optional. It returns a newer generation and its parts, if there is
- *       one.
- *   <li>RELEASE takes the new leader's epoch (i64) and catalogue, and returns the same as OFFER.
- *   <li>SNAPSHOT returns the newest generation and a flag (u8) for unreplicated nested data.
- *       Release 1.0.0 omits the flag.
+ *   <li>OFFER asks for a newer snapshot. It takes the requester's newest snapshot and a snapshot
+ *       whose transfer should be resumed, both optional. It returns a newer snapshot, if any, with
+ *       the ZFS datasets or btrfs subvolume that it covers.
+ *   <li>RELEASE asks the former leader to hand over the dataset. It takes the new leader's epoch
+ *       (i64) and dataset metadata, and returns the same as OFFER.
+ *   <li>SNAPSHOT asks the leader to take a snapshot. It returns the newest snapshot, and a flag
+ *       (u8) that says whether the dataset has unreplicated nested mounts or subvolumes. ssyncd
+ *       1.0.0 omits the flag.
  *   <li>SEND takes a path, a base snapshot and a resume token. It returns the raw send stream of
- *       the last offered generation, without a format version.
+ *       the last offered snapshot, without a format version.
  * </ul>
  */
 final class RemoteDatasetClient implements AutoCloseable {

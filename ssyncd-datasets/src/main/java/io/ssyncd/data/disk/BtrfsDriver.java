@@ -31,16 +31,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The driver for a dataset that is a btrfs subvolume. Everything except the live subvolume is
- * stored directly in {@code copies}, because a read-only subvolume cannot be moved to another
- * directory:
+ * The driver for a dataset that is a btrfs subvolume. Everything except the writable subvolume is
+ * stored directly in one directory, {@code copies}, because a read-only subvolume cannot be moved
+ * to another directory. For a dataset named {@code www}, that directory contains:
  *
  * <ul>
- *   <li>{@code www@ssyncd-7-812}: a generation
- *   <li>{@code www@ssyncd-7-813.partial}: an empty file that marks that generation as incomplete
- *   <li>{@code www.down}: the live subvolume while it is offline
- *   <li>{@code www.retired-4711}: the former live subvolume; see {@link SubvolumeQuarantine}
- *   <li>{@code www.lost-7}: a preserved copy; its earlier generations are {@code
+ *   <li>{@code www@ssyncd-7-812}: a replicated snapshot
+ *   <li>{@code www@ssyncd-7-813.partial}: an empty file that marks the snapshot of that name as
+ *       incomplete
+ *   <li>{@code www.down}: the writable subvolume while it is offline
+ *   <li>{@code www.retired-4711}: a formerly writable subvolume that awaits deletion; see {@link
+ *       SubvolumeQuarantine}
+ *   <li>{@code www.lost-7}: data set aside for the operator; its earlier snapshots are {@code
  *       www.lost-7@ssyncd-...}
  * </ul>
  */

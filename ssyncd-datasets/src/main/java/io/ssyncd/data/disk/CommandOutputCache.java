@@ -12,8 +12,8 @@ import java.util.Map;
  */
 final class CommandOutputCache {
   /**
-   * Cached output expires quickly, because an operator may change the pool while a cycle waits for
-   * hooks or for another member.
+   * How long cached command output is valid. The time is short, because an operator may change the
+   * ZFS pool while replication waits for a hook script or for another member.
    */
   private static final Duration MAX_AGE = Duration.ofSeconds(2);
 

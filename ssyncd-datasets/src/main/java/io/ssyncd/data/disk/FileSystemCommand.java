@@ -87,7 +87,8 @@ class FileSystemCommand {
   }
 
   /**
-   * Runs a non-destructive command, invalidates the cached listings, and returns the output lines.
+   * Runs a command that may change the disk but destroys no data, and returns its output lines.
+   * Clears the cached output of earlier queries, which may now be outdated.
    */
   List<String> run(List<String> arguments) throws IOException {
     try {
@@ -98,8 +99,8 @@ class FileSystemCommand {
   }
 
   /**
-   * Runs a command that destroys data. Throws with {@link FailureReason#REFUSED} unless the proof
-   * is valid.
+   * Runs a command that destroys data. Throws with {@link FailureReason#REFUSED} unless {@code
+   * proof} shows that the data is safe to delete.
    */
   void destroy(SafeToDeleteProof proof, String... arguments) throws IOException {
     proof.requireValid();

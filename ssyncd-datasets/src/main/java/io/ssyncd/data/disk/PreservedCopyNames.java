@@ -12,8 +12,8 @@ record PreservedCopyNames(String set) {
   }
 
   /**
-   * Returns an unused name, such as {@code www.lost-7}, under which to keep data for the operator
-   * that may exist on no other member.
+   * Returns an unused name, such as {@code www.lost-7}, for data that is set aside for the
+   * operator. Such data is kept because no other member may have it.
    */
   String newUnreplicatedCopyName(long epoch, Collection<String> taken) {
     return firstUnusedName(set + ".lost-" + epoch, taken);

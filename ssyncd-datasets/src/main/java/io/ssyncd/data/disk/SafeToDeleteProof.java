@@ -33,8 +33,8 @@ final class SafeToDeleteProof {
   }
 
   /**
-   * Returns the proof for an old generation, which is valid if a later generation on this disk
-   * descends from it.
+   * Returns a proof that an old snapshot may be deleted. The proof is valid if a later snapshot on
+   * this disk descends from the old one.
    *
    * @param localSnapshots the dataset's snapshots on this disk, oldest first
    */

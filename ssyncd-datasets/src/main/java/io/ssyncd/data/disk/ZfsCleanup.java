@@ -31,7 +31,8 @@ final class ZfsCleanup {
    */
   void abortReceive(ZfsDatasetInfo part) throws IOException {
     pool.invalidateCache();
-    // A failed receive may already have removed its partial stream, or even the new dataset.
+    // Check that there is still a partial stream to abort. A failed "zfs receive" may already have
+    // removed that stream, or even the dataset that it was creating.
     if (pool.exists(part.name())
         && !pool.getProperty("receive_resume_token", part.name()).equals("-")) {
       zfs.destroy(SafeToDeleteProof.forIncompleteData(part.name()), "receive", "-A", part.name());

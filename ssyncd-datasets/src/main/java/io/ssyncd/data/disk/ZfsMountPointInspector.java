@@ -206,9 +206,10 @@ final class ZfsMountPointInspector {
   }
 
   /**
-   * Returns whether the configuration lists a path as unreplicated. For this comparison, a path in
-   * a child dataset is written with the child's relative ZFS name in place of the child's mount
-   * point.
+   * Returns whether the configuration lists a path as unreplicated. The configuration names a path
+   * in a child dataset by the child's relative ZFS name, not by its mount point. For example, if
+   * the child {@code logs} is mounted at {@code /var/log/www}, then {@code /var/log/www/tmp} is
+   * listed as {@code logs/tmp}.
    */
   private boolean isConfiguredAsUnreplicated(MountPoint point, Path path) {
     return path.startsWith(point.path())

@@ -21,14 +21,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Names and queries the ZFS datasets that belong to one replicated dataset:
+ * Names and queries the ZFS datasets that belong to one replicated dataset. In these examples,
+ * {@code www} is the replicated dataset and {@code COPIES} is the configured parent dataset of all
+ * replicas:
  *
  * <ul>
  *   <li>{@code COPIES/www}: the replica
  *   <li>{@code COPIES/www.incoming/GUID}: received datasets that are not yet at their final path
- *   <li>{@code COPIES/www.to-ssyncd-7-812}: the replica while it is being rewound
- *   <li>{@code COPIES/www.lost-7}: a preserved copy
- *   <li>{@code COPIES/www.gone-7}: a child that was removed from the live dataset
+ *   <li>{@code COPIES/www.to-ssyncd-7-812}: the replica while it is being rolled back to that
+ *       snapshot
+ *   <li>{@code COPIES/www.lost-7}: data set aside for the operator
+ *   <li>{@code COPIES/www.gone-7}: a child dataset that was deleted on the leader
  * </ul>
  */
 final class ZfsPool {
@@ -144,8 +147,8 @@ final class ZfsPool {
   }
 
   /**
-   * Returns the names of the direct children of {@link #copies}, the parent dataset of all replicas
-   * and preserved copies.
+   * Returns the names of the direct children of {@link #copies}. That ZFS dataset is the parent of
+   * all replicas, and of the data that was set aside for the operator.
    */
   List<String> listReplicaAndCopyNames() throws IOException {
     return cachedQueryIfExists(

@@ -19,14 +19,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates, lists and drops the preserved copies of a ZFS dataset. A preserved copy such as {@code
- * www.lost-7} is one of:
+ * Creates, lists and drops the preserved copies of a ZFS dataset. A preserved copy is data that
+ * ssyncd sets aside for the operator instead of destroying it. A copy named {@code www.lost-7} is
+ * one of:
  *
  * <ul>
- *   <li>a dataset in {@code copies}, with its descendants;
- *   <li>an empty dataset there, whose property {@code ssyncd:files} names a directory that
- *       obstructed a mount, such as {@code /srv/.www.lost-7};
- *   <li>snapshots of the dataset itself, renamed to {@code @www.lost-7}.
+ *   <li>a dataset with its descendants, stored below {@code copies}, the parent dataset of all
+ *       replicas;
+ *   <li>a directory that was moved off a mount point, for example to {@code /srv/.www.lost-7}. An
+ *       empty dataset below {@code copies} records that path in its property {@code ssyncd:files};
+ *   <li>snapshots of the replicated dataset itself, renamed to {@code @www.lost-7}.
  * </ul>
  */
 final class ZfsPreservedCopies {
@@ -105,8 +107,9 @@ final class ZfsPreservedCopies {
           copyName = pool.copyNames.newUnreplicatedCopyName(epoch, taken)) {
         taken.add(copyName);
       }
-      // Create the marker dataset before the move, so that a crash cannot leave the files
-      // unreported.
+      // Before moving the files, create an empty dataset whose property records their new path.
+      // ssyncd lists preserved files through such datasets, so a crash after the move cannot hide
+      // the files from the operator.
       zfs.run(
           "create",
           "-o",

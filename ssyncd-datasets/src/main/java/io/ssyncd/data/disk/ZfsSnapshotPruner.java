@@ -38,8 +38,8 @@ final class ZfsSnapshotPruner {
   record UnchangedSnapshot(GenerationName name, GenerationName identicalPreviousSnapshot) {}
 
   /**
-   * Creates a pruning run. The caller must have just invalidated the pool's cached listings, so
-   * that all deletion proofs use current data.
+   * Creates a pruner for a single run. The caller must have just cleared the cached output of
+   * {@code zfs} queries, so that the pruner decides from current data what is safe to delete.
    */
   ZfsSnapshotPruner(
       ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)

@@ -29,7 +29,8 @@ final class ZfsStreamReceiver {
   private final SnapshotOffer.StreamRequest request;
 
   /**
-   * The target's snapshots at the moment when the stream's last byte was written; null before that.
+   * The names of the receiving dataset's snapshots at the moment when the last byte of the send
+   * stream was passed to {@code zfs receive}; null before that.
    */
   private @Nullable List<String> snapshotsAtStreamEnd;
 

@@ -11,12 +11,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A member's report of its undismissed conflict copies for one file set. It is encoded as {@code
- * count i32 | n u8 | text[n]}.
+ * A member's report of its conflict copies (backups of overwritten local edits) for one file set.
+ * It omits the copies that an operator has dismissed. It is encoded as {@code count i32 | n u8 |
+ * text[n]}, where the n texts are the lines of {@code newest}.
  *
  * @param count the number of copies
- * @param newest one line for each of the newest copies, with the file, the reason and the copy's
- *     path
+ * @param newest one line for each of the newest copies, with the edited file, the reason why it was
+ *     overwritten, and the copy's path
  */
 record ConflictCopyReport(int count, List<String> newest) {
   static final ConflictCopyReport NONE = new ConflictCopyReport(0, List.of());

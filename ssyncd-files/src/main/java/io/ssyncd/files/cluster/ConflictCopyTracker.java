@@ -23,8 +23,9 @@ final class ConflictCopyTracker {
   private final FileSetContext context;
 
   /**
-   * The numbers of the successfully rolled-out versions that have already been searched for the
-   * content of every current conflict copy.
+   * The numbers of the successfully rolled-out versions that have already been compared with every
+   * current conflict copy (backup of an overwritten local edit). A copy is deleted if such a
+   * version has the same content.
    */
   private final Set<Long> compared = new HashSet<>();
 

@@ -215,8 +215,9 @@ final class FileSetCoordinator {
   }
 
   /**
-   * Deletes unreferenced contents after a version has been discarded, and once per hour. A read
-   * barrier first ensures that the version table is up to date (Raft paper, section 8).
+   * Deletes the stored file contents that no retained version refers to. This is due after a
+   * version has been discarded, and once per hour. It first waits until all committed log entries
+   * are applied, so that the list of versions is up to date (Raft paper, section 8).
    */
   private void collectGarbageIfDue() {
     Set<Hash> now = context.contents().manifestsRetainedBy(context.self());

@@ -11,8 +11,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /**
- * A Raft log entry that changes a file set's versions in the {@link FileSetVersionTable}. Strings
- * are encoded by {@link DataOutputStream#writeUTF}.
+ * A Raft log entry that changes a file set's versions in the {@link FileSetVersionTable}. Type 1
+ * adds a version, and type 2 changes a version's rollout state. In the layout below, {@code after}
+ * is the number of the preceding version, and {@code keep} is the number of versions to retain.
+ * Strings are encoded by {@link DataOutputStream#writeUTF}.
  *
  * <pre>
  * entry:  format u8 = 1 | type u8 | file set name | the fields of the type

@@ -51,8 +51,9 @@ record FileSetPeerRequest(
      */
     VERIFY,
     /**
-     * Requests several small files in one round trip. The response contains as many of the first
-     * requested contents as fit into {@link #CHUNK_BYTES}, each preceded by its length (u16).
+     * Requests several small files in one round trip. The response contains the files in the
+     * requested order, as many as fit into {@link #CHUNK_BYTES}. Each file is preceded by its
+     * length (u16).
      */
     WHOLE,
     /**

@@ -36,8 +36,11 @@ final class FileSetPeerStates {
   private volatile long sinceNanos = System.nanoTime();
 
   /**
-   * A member's last response, the time of its arrival, and the state digest that the member had
-   * published at that time.
+   * Another member's last response to a poll for its file set states.
+   *
+   * @param atNanos when the response arrived
+   * @param stateDigest the hash of its states that the member had announced at that time; a
+   *     different hash means that the response is outdated
    */
   private record PeerReport(
       SortedMap<String, FileSetMemberState> states, long atNanos, Bytes stateDigest) {}

@@ -37,7 +37,11 @@ final class FileSetPublisher {
   private final List<DeferredRequest> deferred = new ArrayList<>();
   private int proposalsInFlight;
 
-  /** A committed version whose outcome a local caller awaits, and the time of its proposal. */
+  /**
+   * A committed file set version for which a local publish request awaits the end of the rollout.
+   *
+   * @param sinceNanos when the version was proposed
+   */
   private record VersionAwaitingRollout(long number, long sinceNanos) {}
 
   /**

@@ -98,7 +98,10 @@ final class FileSetStateFile {
     write(next);
   }
 
-  /** Returns the proposals that {@link OwnVersionTracker} tracks, the oldest first. */
+  /**
+   * Returns the file set versions that this member has proposed from its own directory and whose
+   * rollout result it has not handled yet, oldest first.
+   */
   List<OwnVersionTracker.Proposal> proposals() {
     String[] words = properties.getProperty(PROPOSALS, "").split(" ", -1);
     List<OwnVersionTracker.Proposal> all = new ArrayList<>();

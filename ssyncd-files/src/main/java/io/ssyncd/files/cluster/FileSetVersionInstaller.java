@@ -77,8 +77,8 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Returns why this member cannot reach the cluster's version, or an empty string if there is no
-   * obstacle.
+   * Returns why this member cannot install the cluster's current version of the file set, or an
+   * empty string if nothing prevents it.
    */
   String lagReason() {
     return lagReason;

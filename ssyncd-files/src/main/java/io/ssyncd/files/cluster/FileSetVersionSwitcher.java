@@ -203,9 +203,9 @@ final class FileSetVersionSwitcher {
   }
 
   /**
-   * Returns whether a user has locally made a change that also lies between the versions {@code
-   * base} and {@code next}, as judged by {@code detector}. Also returns true if the comparison
-   * fails, because a false positive only causes an unnecessary backup (conflict copy).
+   * Returns whether a user has locally made one of the file changes that lead from version {@code
+   * base} to version {@code next}. {@code detector} performs the comparison. Also returns true if
+   * the comparison fails, because a false positive only causes an unnecessary backup.
    */
   private boolean hasDuplicateEdit(
       long base, Manifest next, DuplicateEdits.DuplicateEditDetector detector) throws IOException {

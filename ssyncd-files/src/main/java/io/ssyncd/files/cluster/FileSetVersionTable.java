@@ -24,6 +24,9 @@ import java.util.function.Consumer;
  * The replicated state machine that holds the version history of every file set. It is identical on
  * all members, including witnesses. Any thread may read it.
  *
+ * <p>Its Raft snapshot has the following layout, where {@code keep} is the number of versions to
+ * retain:
+ *
  * <pre>
  * snapshot: format u8 = 1 | n u8, set[n]
  * set:      name | keep u8 | dry run u8 | n u8, version[n]

@@ -44,9 +44,8 @@ final class FileSetWarnings {
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
     FileSetVersionHistory versions = sets.context().table().historyOf(set);
-    // The file set counts as started if the Raft log has a current version or any member reports an
-    // installed version. Both sources are needed, because after a restart the members' reports
-    // arrive before the log is replayed.
+    // Determine whether a version of this file set was ever installed. Check both the Raft log and
+    // the members' reports, because after a restart the reports arrive before the log is replayed.
     boolean started = versions.current() != null;
     for (ClusterLink.Member member : sets.context().link().members()) {
       FileSetMemberState state = sets.peerStates().stateOf(member, set);

@@ -224,7 +224,7 @@ final class FileSetWorker implements AutoCloseable {
 
   /**
    * Stops this worker once it has no pending work, closes the directory, and then runs {@code
-   * next}.
+   * onStopped}.
    */
   void stopWhenIdle(Runnable onStopped) {
     replacement = onStopped;
@@ -332,7 +332,10 @@ final class FileSetWorker implements AutoCloseable {
     observeNanos = began + OBSERVE_INTERVAL_FACTOR * (System.nanoTime() - began);
   }
 
-  /** Scans the directory. A scan of all files also stores its result for other members to read. */
+  /**
+   * Scans the file set's directory. A scan that reads every file also stores the resulting file
+   * list, so that other members can fetch it.
+   */
   void scan(ScanDepth depth) {
     long now = System.currentTimeMillis();
     long began = System.nanoTime();

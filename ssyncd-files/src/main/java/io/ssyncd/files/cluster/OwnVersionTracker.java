@@ -67,8 +67,8 @@ final class OwnVersionTracker {
   }
 
   /**
-   * Returns the version that this member published while version {@code base} was installed,
-   * provided that it went live and was not rolled back. Returns null otherwise.
+   * Returns the version that this member published while {@code installedVersion} was installed,
+   * provided that the published version went live and was not rolled back. Returns null otherwise.
    */
   @Nullable FileSetVersion findVersionPublishedOnTopOf(
       FileSetVersionHistory versions, long installedVersion) {

@@ -39,8 +39,8 @@ final class ReloadState {
   }
 
   /**
-   * Resets the reported progress to the last version that the service reloaded successfully,
-   * according to the state file.
+   * Resets the reload progress that this member reports to the leader. The progress then names the
+   * last version that the service reloaded successfully, as recorded on disk.
    */
   void reset() {
     progress = FileSetStepProgress.ofCompletedStep(stateFile.reloadedVersion());

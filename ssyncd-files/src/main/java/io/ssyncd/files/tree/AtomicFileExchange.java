@@ -9,7 +9,10 @@ import jnr.ffi.Runtime;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Replaces a file without destroying it, so that the caller can inspect what it replaced. */
+/**
+ * Atomically swaps a new file with an existing one, using renameat2(2). Unlike a plain rename, this
+ * keeps the old file, so that the caller can inspect it.
+ */
 final class AtomicFileExchange {
   private static final Logger log = LoggerFactory.getLogger(AtomicFileExchange.class);
 
@@ -18,8 +21,9 @@ final class AtomicFileExchange {
   private static final int RENAME_EXCHANGE = 2;
 
   /**
-   * Limits the retries if another program keeps creating and deleting the target between the two
-   * rename calls.
+   * Each attempt tries two renames: one that needs an existing target, and one that needs a missing
+   * target. Both fail if another program creates or deletes the target in between. This constant
+   * limits the retries.
    */
   private static final int MAX_ATTEMPTS = 10;
 

@@ -188,7 +188,10 @@ final class ConflictCopies {
     return records.listRecords();
   }
 
-  /** Stops reporting all conflict copies. They stay on disk until {@link #prune} deletes them. */
+  /**
+   * Removes all conflict copies (backups of overwritten local edits) from the list that operators
+   * are warned about. The copies stay on disk until {@link #prune} deletes them.
+   */
   void dismissAllCopies() throws IOException {
     records.remove(records.listRecords());
   }
@@ -274,8 +277,9 @@ final class ConflictCopies {
   }
 
   /**
-   * Throws if the undismissed conflict copies have reached the count or size limit. They are never
-   * deleted automatically.
+   * Throws if the conflict copies (backups of overwritten local edits) have reached the count or
+   * size limit. Only copies that no operator has dismissed count. Such copies are never deleted to
+   * make space.
    */
   void checkCapacity() throws IOException, RefusedException {
     List<DisplacedEdit> copies = records.listRecords();
@@ -319,8 +323,9 @@ final class ConflictCopies {
   }
 
   /**
-   * Deletes the oldest directories beyond {@code maxDirectories}, except those with undismissed
-   * copies.
+   * Deletes old conflict copies, which are stored in one directory for each version. Keeps every
+   * directory with a copy that no operator has dismissed yet, plus the newest {@code
+   * maxDirectories} other directories.
    */
   void prune(int maxDirectories) throws IOException {
     Set<Long> reported = new HashSet<>();

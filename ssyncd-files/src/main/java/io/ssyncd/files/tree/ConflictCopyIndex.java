@@ -19,9 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The durable list of conflict copies that are neither in a version nor dismissed, stored in {@code
- * PATH/.ssyncd/displaced}. It omits the copies made by release 1.0.0. If the file is deleted while
- * the daemon runs, the list survives in memory. Not thread-safe.
+ * The durable list of the conflict copies (backups of overwritten local edits) that operators are
+ * warned about. A copy leaves the list when its content is published or an operator dismisses it.
+ * Copies made by ssyncd 1.0.0 are not listed. Not thread-safe.
+ *
+ * <p>The list is stored in {@code PATH/.ssyncd/displaced}, and survives in memory if that file is
+ * deleted while the daemon runs. The file holds a count, followed by the fields of each {@link
+ * DisplacedEdit}:
  *
  * <pre>
  * n i32, each: path | copy | cause | base i64 | version i64 | undone
@@ -71,7 +75,10 @@ final class ConflictCopyIndex {
     }
   }
 
-  /** Writes the list if it differs from the file. */
+  /**
+   * Writes the in-memory list of conflict copies to the index file, if the list has unsaved changes
+   * or the file was deleted.
+   */
   void sync() throws IOException {
     reloadIfFileChanged();
     if (dirty) {
@@ -102,8 +109,8 @@ final class ConflictCopyIndex {
   }
 
   /**
-   * Loads the file if it has changed since the last read or write, such as after a restart or a
-   * late mount.
+   * Loads the index file if it has changed since this object last read or wrote it. That happens
+   * after a restart, or if the file set's disk is mounted after the daemon has started.
    */
   private void reloadIfFileChanged() throws IOException {
     FileStat now;

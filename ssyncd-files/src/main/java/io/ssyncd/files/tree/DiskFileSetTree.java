@@ -204,7 +204,10 @@ public final class DiskFileSetTree implements LocalTree {
         .manifest();
   }
 
-  /** Returns the last scan if no change has been reported since; otherwise null. */
+  /**
+   * Returns the result of the last directory scan, or null if a file may have changed since that
+   * scan.
+   */
   private @Nullable FileSetScanResult lastScanIfCurrent() {
     return watch.mayHaveChanged() ? null : lastScan;
   }

@@ -68,8 +68,8 @@ final class EditDebouncer {
   }
 
   /**
-   * Records a change, and returns whether it restarts the quiet period that other edits must wait
-   * for.
+   * Records that a path has changed. Returns whether the change restarts the quiet period, which is
+   * the time without changes that must pass before edits are published.
    */
   boolean recordChange(String path) {
     if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {

@@ -162,7 +162,11 @@ final class FileSetScanResult {
     }
   }
 
-  /** Throws if the directory cannot be published, even when the withheld paths are left out. */
+  /**
+   * Throws if the scan found a problem that blocks publishing the entire directory. Paths that can
+   * be left out individually, such as files that are still being written, do not cause an
+   * exception.
+   */
   void checkPublishable() throws RefusedException {
     if (publishError != null) {
       throw publishError;
@@ -173,10 +177,10 @@ final class FileSetScanResult {
   }
 
   /**
-   * Returns the manifest of the complete directory. Use {@link PublishableTree} to leave out
-   * withheld paths instead.
+   * Returns the file list of the complete directory. Use {@link PublishableTree} instead to leave
+   * out the paths that cannot be published, such as files that are still being written.
    *
-   * @throws RefusedException if the directory cannot be published, or if a path is withheld
+   * @throws RefusedException if the directory, or any path in it, cannot be published
    */
   Manifest manifest() throws RefusedException {
     checkPublishable();

@@ -123,8 +123,8 @@ final class FileSetVersionMarkers {
   }
 
   /**
-   * Returns the target of an unfinished version switch, if any. The target may equal the installed
-   * version.
+   * Returns the version whose installation was started but not finished, if any. It may be the same
+   * version as the one already installed.
    */
   Optional<FileSetVersionMarker> readUnfinishedInstallTarget() throws IOException {
     if (!Files.exists(journalFile)) {

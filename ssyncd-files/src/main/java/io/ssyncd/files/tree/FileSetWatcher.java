@@ -163,8 +163,9 @@ final class FileSetWatcher implements Closeable {
 
   /**
    * Processes the pending inotify events while a directory scan is running. Unlike {@link
-   * #processEvents}, this method never resets the timer for the maximum publication delay. The scan
-   * may still find a file that is open for writing, in which case the delay continues.
+   * #processEvents}, this method never resets the timer that limits how long changing files may
+   * delay publishing. The timer must keep running, because the scan may still find a file that is
+   * open for writing.
    */
   void processEventsDuringScan() {
     if (drainEvents()) {

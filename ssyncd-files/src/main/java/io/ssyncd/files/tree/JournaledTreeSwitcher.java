@@ -79,7 +79,10 @@ final class JournaledTreeSwitcher {
     }
   }
 
-  /** Records the local edits that a scan found, unless a version switch is in progress. */
+  /**
+   * Adds the local edits that a scan found to the {@link EditHistory}, unless a version is being
+   * installed.
+   */
   void recordLocalEdits(FileSetScanResult scanResult) throws IOException {
     if (!markers.isVersionInstallInProgress()) {
       history.recordDirectoryState(

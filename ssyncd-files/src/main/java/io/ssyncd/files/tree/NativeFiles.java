@@ -130,7 +130,10 @@ final class NativeFiles {
     }
   }
 
-  /** An open directory. Renames and links cannot redirect its {@link #path}. */
+  /**
+   * An open directory. Its {@link #path} goes through {@code /proc/self/fd}, so it refers to the
+   * same directory even if that directory is renamed or replaced by a symbolic link.
+   */
   record Directory(int fd) implements AutoCloseable {
     Path path() {
       return Path.of("/proc/self/fd/" + fd + "/.");

@@ -28,9 +28,11 @@ final class PublishableTree {
   private final List<WithheldPath> withheld = new ArrayList<>();
 
   /**
-   * Combines a scan result with the installed version.
+   * Builds the file tree to publish from a directory scan. Paths that cannot be published keep
+   * their state from the installed version, {@code base}.
    *
-   * @param changing paths to leave unpublished in addition to those that the scan withheld
+   * @param changing further paths to leave unpublished, in addition to those that the scan found
+   *     unpublishable
    * @throws RefusedException if the result is not a valid version
    */
   PublishableTree(FileSetScanResult scan, FileSetVersionMarker base, Collection<String> changing)

@@ -106,7 +106,10 @@ final class PublishableTreeBuilder {
         .toList();
   }
 
-  /** Returns the result of the last scan if it is still valid for publishing; otherwise null. */
+  /**
+   * Returns the file tree that the last directory scan prepared for publishing. Returns null if
+   * that tree is outdated, because files have changed or another version has been installed since.
+   */
   @Nullable PublishableTree lastScanIfCurrent(long liveVersion) {
     PublishableTree last = scanned;
     return last != null && last.baseVersion() == liveVersion && watch.isLastScanStillPublishable()

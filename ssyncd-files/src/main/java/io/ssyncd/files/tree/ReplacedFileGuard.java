@@ -55,12 +55,13 @@ final class ReplacedFileGuard {
   }
 
   /**
-   * Deletes the replaced file, but saves a conflict copy first if the file was written after the
-   * last check.
+   * Deletes the old file that an installation has just replaced or removed. First backs the file up
+   * as a conflict copy if it was modified after {@code lastChecked} was read.
    *
-   * @param lastChecked the file's attributes at that check; null if the file did not exist
-   * @param scanned the file's attributes at the scan on which the switch is based; null if the file
-   *     did not exist
+   * @param lastChecked the file's attributes just before it was replaced; null if the file did not
+   *     exist
+   * @param scanned the file's attributes in the directory scan that preceded the installation; null
+   *     if the file did not exist
    */
   void discardReplacedFile(String path, @Nullable FileStat lastChecked, @Nullable FileStat scanned)
       throws IOException {

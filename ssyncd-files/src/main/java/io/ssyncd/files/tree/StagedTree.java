@@ -35,8 +35,9 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A version that is staged in {@code PATH/.ssyncd/VERSION}, on the same mount as the live directory
- * and accessible only to root. The directory gets that name only when it is complete. Not
+ * The files of a new version, written to a staging directory before they are installed. The staging
+ * directory is {@code .ssyncd/VERSION} inside the file set's directory, so both are on the same
+ * mount. It is accessible only to root, and gets that name only when it is complete. Not
  * thread-safe.
  */
 final class StagedTree {

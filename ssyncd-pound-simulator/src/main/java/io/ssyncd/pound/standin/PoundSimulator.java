@@ -67,18 +67,20 @@ public final class PoundSimulator implements Closeable {
   }
 
   /**
-   * Counters and state of the simulator since its worker started.
+   * Counters and state of the simulated Pound since its worker process started.
    *
-   * @param connections connections accepted since the last close; no events are sent while it is 0
-   * @param listening whether a SYNC_REQUEST has enabled session events
+   * @param connections the connections accepted since any connection was last closed; no session
+   *     events are sent while it is 0
+   * @param listening whether a client has subscribed to session events by sending a SYNC_REQUEST
+   *     frame
    * @param eventsDisabled whether a failed send has disabled session events permanently
-   * @param blocked whether a send is currently waiting for the client
-   * @param framesSent frames sent
-   * @param dumps SYNC_REQUEST frames handled
-   * @param writes sessions written
-   * @param droppedWriteFrames WRITE frames that Pound only logs, such as for an unknown listener or
-   *     backend
-   * @param ignoredFrames frames with any other action
+   * @param blocked whether a send is currently waiting for the client to read
+   * @param framesSent the number of frames sent
+   * @param dumps the number of SYNC_REQUEST frames handled, each of which requests all sessions
+   * @param writes the number of sessions stored by WRITE frames
+   * @param droppedWriteFrames the number of WRITE frames that Pound only logs, such as for an
+   *     unknown listener or backend
+   * @param ignoredFrames the number of received frames that are neither SYNC_REQUEST nor WRITE
    */
   public record Stats(
       int connections,

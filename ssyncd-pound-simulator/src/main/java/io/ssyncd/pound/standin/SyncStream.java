@@ -34,7 +34,10 @@ final class SyncStream implements SimulatorEventSender {
       ByteBuffer.allocateDirect(MAX_FRAME_BYTES).order(ByteOrder.LITTLE_ENDIAN);
   private final LongAdder sent = new LongAdder();
 
-  /** The connection that receives session events. Written by the receiving thread. */
+  /**
+   * The connection to which session events are sent. Only the simulator's thread that accepts
+   * connections assigns this field.
+   */
   private volatile @Nullable SocketChannel current;
 
   private volatile boolean listening;

@@ -8,8 +8,8 @@ import java.net.InetSocketAddress;
 import java.util.Optional;
 
 /**
- * The client for join requests. A host with an empty or outdated Raft log uses it to ask a running
- * member whether it may join.
+ * The client that sends a join request, with which a host asks a running member whether it may join
+ * the cluster. A host with an empty or outdated Raft log uses it.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

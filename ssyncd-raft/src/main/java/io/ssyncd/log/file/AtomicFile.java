@@ -78,11 +78,11 @@ public final class AtomicFile {
   }
 
   /**
-   * Atomically replaces or creates {@code file} with the given permissions, without an fsync.
+   * Atomically replaces or creates {@code file} with the given permissions, without an fsync. This
+   * method works even if the calling thread has been interrupted.
    *
-   * <p>The temporary file must not exist yet, because a leftover file would keep its own
-   * permissions, and a symbolic link would redirect the write. Unlike {@code replace}, this method
-   * also works on an interrupted thread.
+   * <p>The call fails if {@code temporary} already exists. Reusing that path would be unsafe: a
+   * leftover file would keep its own permissions, and a symbolic link would redirect the write.
    *
    * @param permissions such as {@code rw-r--r--}; the umask applies
    */

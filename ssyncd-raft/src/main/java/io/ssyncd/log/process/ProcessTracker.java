@@ -30,9 +30,11 @@ public final class ProcessTracker {
   private final String marker = MARKER_VARIABLE + "=" + runId;
 
   /**
-   * Adds the variable that identifies this run's processes to the environment of a program that is
-   * about to start. Also removes the variables of sd_notify(3), because systemd accepts
-   * notifications from the daemon only and logs a warning for all others.
+   * Adds a marker variable to the environment of a program that is about to start. The program's
+   * child processes inherit the marker, so they can be found and killed later.
+   *
+   * <p>Also removes systemd's sd_notify(3) variables. systemd accepts notifications only from the
+   * ssyncd daemon, and would log a warning if the program sent one.
    */
   public void addMarkerTo(Map<String, String> environment) {
     environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
@@ -40,10 +42,10 @@ public final class ProcessTracker {
   }
 
   /**
-   * Kills all processes of the run and closes the pipes to {@code root}, so its remaining output is
-   * lost.
+   * Kills the tracked program and all processes that it started. Also closes the pipes to the
+   * program, so any unread output is lost.
    *
-   * @param root the process that was started; it may have exited
+   * @param root the program's main process, which may have exited already
    * @return whether no process is left
    */
   public boolean kill(Process root) {

@@ -199,9 +199,10 @@ public record Credentials(
   }
 
   /**
-   * Revalidates a peer's certificate chain against the current time and CAs.
+   * Returns the reason for rejecting a peer's certificate chain, or empty if the chain is valid.
+   * The chain is revalidated against the current time and CAs.
    *
-   * @return the reason for rejecting the chain, or empty if it is valid
+   * @param peer the peer's certificate chain
    */
   public Optional<String> objection(X509Certificate[] peer) {
     try {

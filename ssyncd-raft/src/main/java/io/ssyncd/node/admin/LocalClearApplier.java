@@ -67,8 +67,9 @@ public final class LocalClearApplier implements TableListener {
   }
 
   /**
-   * Requests a read barrier, with retries, to find the last log index that predates this startup.
-   * Call after the log is open.
+   * Determines, through a Raft read barrier, which log entries were committed before this daemon
+   * started. Clear commands in those entries are only being replayed, and must not delete kernel
+   * records again. Retries until the barrier succeeds. Call after the log is open.
    */
   public void requestStartupReadBarrier() {
     CompletableFuture<Long> barrier;
@@ -92,8 +93,9 @@ public final class LocalClearApplier implements TableListener {
   }
 
   /**
-   * Returns whether the startup read barrier has completed, so that a new clear command will be
-   * applied to the local kernel.
+   * Returns whether this member can tell new {@code clear} commands from those replayed from the
+   * log, which requires one Raft read barrier after startup. Only then does a new command delete
+   * records from the local kernel.
    */
   public boolean isStartupReadBarrierComplete() {
     return startupBarrierIndex != Long.MAX_VALUE;

@@ -142,8 +142,9 @@ public final class OperatorWriteExecutor {
   }
 
   /**
-   * Returns whether the replicated state has records for the given table, or records of another
-   * kind that a target sink converts.
+   * Returns whether the replicated state has records for the given farm, table or map. Records of
+   * another kind count too if one of the {@code targets} restores them by converting them to its
+   * own kind.
    */
   private boolean hasReplicatedRecords(Scope scope, List<LocalFeed> targets) {
     return table.counts().keySet().stream()

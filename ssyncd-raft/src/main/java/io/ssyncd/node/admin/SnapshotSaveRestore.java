@@ -129,7 +129,8 @@ public final class SnapshotSaveRestore {
   }
 
   /**
-   * Discards the staged records of an interrupted restore.
+   * Abandons an interrupted snapshot restore, so that the members discard the snapshot records that
+   * they have received but not yet put into effect.
    *
    * @return whether an unfinished restore existed
    */
@@ -234,8 +235,8 @@ public final class SnapshotSaveRestore {
     }
 
     /**
-     * Tries to discard the staged records. If that fails, the warning {@code restore-unfinished}
-     * remains.
+     * Proposes a log entry that makes all members discard the records received during this failed
+     * restore. If the proposal fails too, the warning {@code restore-unfinished} remains.
      */
     private void discardStagedRecordsAfterFailure() {
       byte[] abandon = EntryCodec.encode(new Entry.Restore(request, new RestoreStep.Abandon()));

@@ -98,7 +98,8 @@ public final class Proposer implements AutoCloseable {
   }
 
   /**
-   * Proposes an entry and retries while {@code wanted} is true, then cancels the future.
+   * Proposes an entry and retries while {@code shouldRetry} returns true. Once it returns false,
+   * the returned future is cancelled.
    *
    * @param description describes the entry in the message that is logged for each retry
    */

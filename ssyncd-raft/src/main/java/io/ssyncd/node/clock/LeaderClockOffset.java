@@ -72,7 +72,8 @@ public final class LeaderClockOffset {
   private boolean leaderClockJumped;
 
   /**
-   * @param onChange called on the node thread when {@link #aheadMs} changes
+   * @param onChange called on the node thread when the estimated offset between the leader's clock
+   *     and this host's clock changes
    */
   public LeaderClockOffset(HostClock clock, Runnable onChange) {
     this.clock = clock;

@@ -65,9 +65,9 @@ public final class LocalTimeTableView implements TableView {
   private long aheadOfClusterTimeMs(Kind kind) {
     long ownMs = clock.errorMillis() + (kind.hasMonotonicTimes() ? clock.behindMillis() : 0);
     long leadersMs = aheadMs.getAsLong();
-    // If this host's clock has no known error and the leader's clock is close to it, use the
-    // directly measured offset between the two clocks. That offset is more precise, because
-    // HostClock rounds small errors to zero.
+    // ownMs is this host's deviation from the median of all members' clocks, with small deviations
+    // rounded to zero. If ownMs is zero and the leader's clock is close to this host's, use the
+    // measured offset to the leader instead, because it is more precise.
     return ownMs == 0 && Math.abs(leadersMs) < HostClock.LEAST_JUMP.toMillis() ? -leadersMs : ownMs;
   }
 

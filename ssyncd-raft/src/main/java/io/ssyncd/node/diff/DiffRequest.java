@@ -51,7 +51,10 @@ sealed interface DiffRequest {
   record GetBucketRecords(UUID request, Scope scope, int bucketCount, int bucket, int offset)
       implements DiffRequest {}
 
-  /** Ends the comparison, so that the member can release its frozen copy. */
+  /**
+   * Ends the comparison, so that the receiving member can discard the copy of its replicated state
+   * that it made for the comparison.
+   */
   record EndComparison(UUID request) implements DiffRequest {}
 
   /** Returns this request in wire format. */

@@ -119,14 +119,17 @@ final class ReplicaComparison {
     }
   }
 
-  /** Lets both members release their frozen copies before the copies expire. */
+  /**
+   * Tells both members to discard the copies of the replicated state that they made for this
+   * comparison.
+   */
   void releaseFrozenCopies() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
         byte[] unused = sender.send(member, new DiffRequest.EndComparison(request));
       } catch (LogUnavailableException e) {
-        // Ignore the failed request, because the member discards its copy of the replicated state
-        // after one minute anyway.
+        // A failure to send EndComparison is harmless. The member discards the state that it copied
+        // for this comparison after one minute anyway.
       }
     }
   }

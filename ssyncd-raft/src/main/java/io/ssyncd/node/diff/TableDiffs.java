@@ -83,7 +83,10 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     return tables;
   }
 
-  /** Releases expired frozen copies of the replicated state. Call periodically. */
+  /**
+   * Releases the expired point-in-time copies of the replicated state that were kept for
+   * comparisons. Call periodically.
+   */
   public void tick() {
     tables.releaseExpiredComparisons();
   }
@@ -118,8 +121,8 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
    * @param second the second member's name
    * @param maxRecords the maximum number of differing records to list, up to {@value #MAX_RECORDS}
    * @throws IllegalArgumentException if the names are not two different members
-   * @throws LogUnavailableException if the marker entry cannot be committed or a member does not
-   *     respond
+   * @throws LogUnavailableException if a member does not respond, or if the log entry that makes
+   *     both members copy their state cannot be committed
    */
   public TableDiff compare(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {

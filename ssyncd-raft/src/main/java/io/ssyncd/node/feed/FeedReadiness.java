@@ -21,7 +21,10 @@ public final class FeedReadiness {
    */
   private static final Duration MIN_STANDBY_UPTIME = Duration.ofSeconds(10);
 
-  /** A proxy counts as being in use for this long after a client's last change. */
+  /**
+   * The local Pound proxy counts as serving clients for this long after a client request last
+   * changed one of its sticky sessions.
+   */
   private static final Duration RECENT_TRAFFIC = Duration.ofSeconds(2);
 
   private final LocalFeed local;

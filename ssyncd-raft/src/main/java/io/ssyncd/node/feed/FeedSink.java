@@ -32,7 +32,8 @@ public final class FeedSink {
   }
 
   /**
-   * Notifies the sink and the backlog that a log entry was applied.
+   * Passes the changes of an applied log entry to the code that writes Pound or the kernel, and
+   * adds the new or updated records to the count of unwritten records.
    *
    * @param mutations the entry's changes; empty if any record may have changed
    */

@@ -116,7 +116,10 @@ public final class FeedSource {
     return endpoint.testIfOpen(end -> end.source().isDeaf());
   }
 
-  /** Returns the number of changes that the source has seen, whatever caused them. */
+  /**
+   * Returns the number of record changes seen in the local Pound or kernel, including changes that
+   * no client caused.
+   */
   long eventCount() {
     return status().events();
   }

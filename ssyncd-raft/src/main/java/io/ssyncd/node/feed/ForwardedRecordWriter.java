@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs on the leader and writes the records that standbys have forwarded to the leader's own Pound
- * or kernel. It keeps writing even while the replication of the leader's local changes is paused.
+ * Writes records to the leader's own Pound or kernel after standbys have created them and forwarded
+ * them to the leader. Runs on the leader, even while the replication of the leader's local changes
+ * is paused.
  *
  * <p>One write runs at a time, and is followed by a pause as long as the write took. An instance
  * lasts for one leader term and is confined to the node thread.

@@ -25,8 +25,8 @@ final class ForwardedSessionWriteThrottle {
   static final Duration PERIOD = Duration.ofMinutes(10);
 
   /**
-   * The rate of client events per second from which a proxy counts as busy. Only writes to a busy
-   * proxy are throttled.
+   * Pound counts as busy when clients cause at least this many session changes per second. Only
+   * writes to a busy Pound are throttled.
    */
   private static final int BUSY_EVENTS_PER_SECOND = 10;
 
@@ -44,9 +44,10 @@ final class ForwardedSessionWriteThrottle {
   }
 
   /**
-   * Returns whether a write may start now.
+   * Returns whether forwarded sessions may be written to Pound now.
    *
-   * @param clientEventCount the proxy's total number of client events
+   * @param clientEventCount the total number of session changes that clients have caused in this
+   *     Pound
    */
   boolean mayWriteNow(long clientEventCount, long nowNanos) {
     Duration sample = Duration.ofNanos(nowNanos - sampledNanos);

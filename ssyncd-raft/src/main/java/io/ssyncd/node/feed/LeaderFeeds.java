@@ -117,7 +117,10 @@ public final class LeaderFeeds {
         .anyMatch(feed -> feed.phase() == LeaderFeed.PromotionPhase.INGESTING);
   }
 
-  /** Starts ingest for every feed whose sink has been written, or pauses ingest for all feeds. */
+  /**
+   * Starts or pauses the replication of this leader's local changes. Replication starts only for
+   * the farms and record kinds whose records have already been restored to Pound or the kernel.
+   */
   public void setIngesting(boolean shouldIngest) {
     for (LeaderFeed feed : feeds.values()) {
       if (shouldIngest) {

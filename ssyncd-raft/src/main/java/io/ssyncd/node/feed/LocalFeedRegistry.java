@@ -49,7 +49,7 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   public static final int MAX_FEEDS = 256;
 
-  /** The maximum number of farms or record kinds that a status message lists. */
+  /** The maximum number of farms or record kinds that a description of write problems names. */
   private static final int MAX_NAMED = 3;
 
   private static final Logger log = LoggerFactory.getLogger(LocalFeedRegistry.class);
@@ -351,7 +351,10 @@ public final class LocalFeedRegistry implements HostRecords {
     return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
   }
 
-  /** Returns a warning if more feeds are started than {@link #MAX_FEEDS} allows, or null. */
+  /**
+   * Returns a warning if replication was started for more than {@link #MAX_FEEDS} farms and record
+   * kinds, or null.
+   */
   public @Nullable Warning warning() {
     int over = excessFeedCount;
     return over == 0

@@ -24,9 +24,9 @@ final class SinkBacklog {
   private static final long KERNEL_RECORD_NANOS = 20_000;
 
   /**
-   * A write contributes one sample to the estimated write time per record for each this many
-   * records. A smaller write is dominated by fixed costs, so it is ignored unless it was faster per
-   * record than the current estimate.
+   * The number of written records that make up one timing sample, so a large write yields several
+   * samples of the time per record. A write of fewer records is dominated by fixed costs, and is
+   * ignored unless it was faster per record than the current estimate.
    */
   private static final long SAMPLE_RECORDS = 500;
 
@@ -37,16 +37,16 @@ final class SinkBacklog {
   private static final int SAMPLES = 5;
 
   /**
-   * A backlog of unwritten records is reported immediately if writing it would take more than this
-   * many times the allowed failover delay. Smaller backlogs are reported only after {@link
-   * #GRACE_PERIOD}.
+   * If writing the unwritten records would take more than this multiple of {@link
+   * Readiness#MAX_DELAY}, the member's failover readiness shows the backlog immediately. A smaller
+   * backlog shows only after {@link #GRACE_PERIOD}.
    */
   private static final int IMMEDIATE_REPORT_FACTOR = 2;
 
   /**
-   * How long a backlog of unwritten records must persist before it is reported, so that one slow
-   * write raises no alarm. This applies only if writing the backlog would exceed the allowed
-   * failover delay slightly.
+   * How long a moderate backlog of unwritten records must persist before it lowers this member's
+   * failover readiness, so that one slow write raises no alarm. A backlog is moderate if writing it
+   * would take only slightly longer than {@link Readiness#MAX_DELAY}.
    */
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
@@ -180,11 +180,12 @@ final class SinkBacklog {
   }
 
   /**
-   * Returns the failover readiness that results from the unwritten records.
+   * Returns how ready this host is for a failover, given the records that are not yet written to
+   * its Pound or kernel.
    *
-   * @param totalRecords the number of replicated records that belong in the sink
-   * @param unsentRecords the records that the running write has yet to send, if the sink reports
-   *     that
+   * @param totalRecords the number of replicated records that belong in that Pound or kernel
+   * @param unsentRecords the number of records that the running write has yet to send; empty if
+   *     unknown
    */
   synchronized Readiness readiness(long totalRecords, OptionalLong unsentRecords, long nowNanos) {
     boolean refilling = refills < losses;

@@ -99,10 +99,10 @@ public final class SinkHealth {
   }
 
   /**
-   * Records a completed write.
+   * Records a completed write to Pound or the kernel.
    *
-   * @param fullWrite whether the write covered all tables; if not, the other tables keep their
-   *     earlier reports
+   * @param fullWrite whether the write covered all tables; if not, the results of earlier writes
+   *     are kept for the tables that this write skipped
    */
   synchronized void onWriteCompleted(
       Object writeToken, List<ScopeReport> newReports, boolean fullWrite) {
@@ -228,8 +228,8 @@ public final class SinkHealth {
     synchronized (this) {
       if (!anyLeft
           && status()
-              // The status is unchanged only if no other write finished during the scan above, so
-              // the scan's result is still valid.
+              // Compare with the status from before the records were scanned. A difference means
+              // that another write has finished meanwhile, so anyLeft may be outdated.
               .equals(now)) {
         transitionTo(SinkState.VERIFIED);
       }

@@ -89,7 +89,10 @@ public final class SourceStandbyController {
     queue = newQueue;
   }
 
-  /** Starts or stops standby mode; to be called several times a second. */
+  /**
+   * Starts or stops collecting local records for forwarding to the leader (standby mode). Call
+   * several times a second.
+   */
   public void tick(VipWatch vip) {
     vipKnown = vip.isVipLocationKnown();
     ForwardingQueue to = queue;

@@ -16,9 +16,11 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The standby sync state of one farm or record kind: what has changed since the last write, and
- * when the next write is due. The apply thread records changes, any thread may read the status, and
- * the node thread does the rest.
+ * Tracks a follower's periodic writes (standby sync) of one farm or record kind to Pound or the
+ * kernel: what has changed since the last write, and when the next write is due.
+ *
+ * <p>The thread that applies log entries records changes, and any thread may read the status. All
+ * other methods run on the node thread.
  */
 final class StandbyFeedSync {
   /** If more tables or maps than this have changed, the next write covers all of them. */
@@ -65,7 +67,10 @@ final class StandbyFeedSync {
   private volatile @Nullable String pauseReason;
   private volatile @Nullable CancellableTask<?> write;
 
-  /** The number of client events that the proxy had reported at the last check. */
+  /**
+   * The total number of session changes that clients had caused in the local Pound at the last call
+   * of {@link #hasRecentTraffic}.
+   */
   private long traffic;
 
   private @Nullable Long trafficNanos;
@@ -192,7 +197,12 @@ final class StandbyFeedSync {
     dueNanos = System.nanoTime() + (reports == null ? retry.nextDelay() : pause).toNanos();
   }
 
-  /** Updates the count of client events and returns whether it changed within the given window. */
+  /**
+   * Returns whether clients have changed a session in the local Pound within {@code window}.
+   *
+   * @param clientEventCount the total number of such changes so far, which is stored for comparison
+   *     with the next call
+   */
   boolean hasRecentTraffic(long clientEventCount, long nowNanos, Duration window) {
     if (trafficNanos == null || clientEventCount != traffic) {
       // On the first call, only store the event count as a baseline. Events counted so far occurred
@@ -205,7 +215,8 @@ final class StandbyFeedSync {
   }
 
   /**
-   * Returns whether a complete refill of the sink has been pending for longer than the given time.
+   * Returns whether Pound or the kernel has been waiting longer than {@code threshold} for a write
+   * of all records, as is needed at startup and after its records were lost.
    */
   synchronized boolean isInitialSyncOverdue(long nowNanos, Duration threshold) {
     return initialSyncSinceNanos != null && nowNanos - initialSyncSinceNanos > threshold.toNanos();

@@ -48,8 +48,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StandbySyncScheduler implements TableListener {
   /**
-   * A proxy counts as serving clients for this long after its last client event, or after this
-   * member stepped down.
+   * The local Pound counts as serving clients for this long after a client last changed one of its
+   * sessions, or after this member stopped being the leader.
    */
   private static final Duration SERVING_GRACE_PERIOD = Duration.ofSeconds(5);
 
@@ -59,8 +59,8 @@ public final class StandbySyncScheduler implements TableListener {
   private static final Duration RETRY = Duration.ofSeconds(2);
 
   /**
-   * The maximum retry delay is short, because the member is not ready for a failover until a write
-   * succeeds.
+   * The maximum delay before a failed write to Pound or the kernel is retried. It is short, because
+   * the member is not ready for a failover until a write succeeds.
    */
   private static final Duration RETRY_MAX = Duration.ofSeconds(5);
 
@@ -99,8 +99,9 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Cancels all standby sync writes if this member is no longer a follower, because a promotion's
-   * writes would queue behind them. Thread-safe.
+   * Cancels the periodic writes to Pound and the kernel (standby sync) if this member is no longer
+   * a follower. Otherwise they would delay the writes with which this member, as a new leader,
+   * restores its records. Thread-safe.
    */
   public void stopUnlessFollower(Role role) {
     if (role != Role.FOLLOWER) {
@@ -162,7 +163,10 @@ public final class StandbySyncScheduler implements TableListener {
     }
   }
 
-  /** Updates the set of synchronised feeds. A newly added feed starts with a full sync. */
+  /**
+   * Updates the set of farms and record kinds that this follower writes to Pound or the kernel. The
+   * first write of a newly added one covers all its records.
+   */
   private void updateSynchronisedFeeds() {
     List<LocalFeed> open =
         feeds.activeFeeds().stream()
@@ -266,7 +270,8 @@ public final class StandbySyncScheduler implements TableListener {
             ? batch.mutations()
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
-      // Track changes in every role, because the write after an election relies on them.
+      // Report changed records to the sinks (Pound and kernel writers) in every Raft role. If this
+      // member wins an election, the sinks must know which records still need writing.
       feeds.activeFeeds().forEach(local -> local.sink().onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {

@@ -23,7 +23,9 @@ import org.jspecify.annotations.Nullable;
  * their kind. Thread-safe.
  */
 public final class UnrestorableRecordsCheck {
-  /** The maximum number of farms or record kinds that the message lists. */
+  /**
+   * The maximum number of farms or record kinds that {@link #describeUnrestorableRecords} names.
+   */
   private static final int MAX_NAMED = 3;
 
   private final TableView table;

@@ -22,7 +22,10 @@ public interface Aliases {
         }
       };
 
-  /** Returns the canonical key, which is the same for all keys of one record. */
+  /**
+   * Returns the one key that stands for all equivalent forms of {@code key}. For example, a session
+   * key may name its Pound service by position in pound.cfg or by a stable ID.
+   */
   SessionKey key(SessionKey key);
 
   /**

@@ -40,7 +40,12 @@ public final class Histories {
     this(log, Aliases.NONE);
   }
 
-  /** Creates a reader that uses {@code aliases} to follow a record across different keys. */
+  /**
+   * Creates a reader that joins the histories of equivalent keys, such as session keys that name
+   * the same Pound service by position and by stable ID.
+   *
+   * @param aliases decides which keys are equivalent
+   */
   public Histories(ReplicatedLog log, Aliases aliases) {
     this.log = log;
     this.aliases = aliases;

@@ -10,7 +10,11 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Collects the changes to one record, under any of its keys, during a scan of the Raft log. */
+/**
+ * Collects the changes to one record during a scan of the Raft log. The record may have several
+ * equivalent keys, because a session key names its Pound service either by position in pound.cfg or
+ * by a stable ID.
+ */
 final class RecordHistoryBuilder {
   private final Aliases aliases;
   private final int maxChanges;
@@ -46,7 +50,12 @@ final class RecordHistoryBuilder {
     currentKeys.add(aliasKey);
   }
 
-  /** Records a put or delete of one of the record's keys. */
+  /**
+   * Adds an insert, update or deletion to the record's history.
+   *
+   * @param aliasKey the key that the log entry used; one record can have several equivalent keys
+   *     (see {@link Aliases})
+   */
   void addChange(SessionKey aliasKey, RecordChange change) {
     if (change.record() != null) {
       liveKeys.add(aliasKey);

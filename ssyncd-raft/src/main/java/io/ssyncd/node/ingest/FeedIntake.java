@@ -34,8 +34,8 @@ public final class FeedIntake implements Intake {
   public static final int MAX_KEYS = 262_144;
 
   /**
-   * The maximum estimated size of the queued changes. The key limit is not enough, because kernel
-   * records can be large.
+   * The maximum estimated size of the queued changes, in bytes. {@link #MAX_KEYS} alone would not
+   * limit memory enough, because kernel records can be large.
    */
   static final long MAX_BYTES = 96L * 1024 * 1024;
 
@@ -66,8 +66,9 @@ public final class FeedIntake implements Intake {
   /**
    * @param name the source's name, for log messages
    * @param onChangeQueued called on the source's thread after a change is queued
-   * @param onReplaced called on the source's thread when the proxy has restarted
-   * @param readsLabels see {@link Intake#readsLabels}
+   * @param onReplaced called on the source's thread when Pound has restarted
+   * @param readsLabels whether all members can read session keys that name a Pound service by a
+   *     stable ID (label) instead of by its position in pound.cfg
    */
   public FeedIntake(
       String name,

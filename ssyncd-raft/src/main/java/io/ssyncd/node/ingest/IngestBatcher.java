@@ -132,7 +132,8 @@ public final class IngestBatcher {
   }
 
   /**
-   * Returns whether all members support session keys that identify a service by label. Thread-safe.
+   * Returns whether all members can read session keys that name a Pound service by a stable ID
+   * (label) instead of by its position in pound.cfg. Thread-safe.
    */
   public boolean doAllMembersSupportLabels() {
     return gate.mayPropose(UpgradeGate.LABELS);

@@ -55,14 +55,17 @@ public final class TableLimits {
   }
 
   /**
-   * Returns whether the record count is far enough below the limit to request rejected records
-   * again.
+   * Returns whether the record count is below 95% of the configured maximum. Records that were
+   * rejected while the maximum was reached can then be read again from Pound or the kernel.
    */
   public boolean isBelowLowWatermark(Kind kind) {
     return table.count(kind) < maxRecords(kind) * LOW_WATERMARK_RATIO;
   }
 
-  /** Resets the per-batch counts. All earlier batches must already be applied. */
+  /**
+   * Starts counting the records that a new batch adds. All earlier batches must already be applied,
+   * so that the replicated state's record count includes them.
+   */
   void beginBatch() {
     for (Kind kind : Kind.values()) {
       addedInBatch[kind.ordinal()] = 0;

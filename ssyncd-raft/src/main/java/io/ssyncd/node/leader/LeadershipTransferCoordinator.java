@@ -37,8 +37,9 @@ public final class LeadershipTransferCoordinator {
   private static final Logger log = LoggerFactory.getLogger(LeadershipTransferCoordinator.class);
 
   /**
-   * The first retry comes soon, because the first request for leadership often fails during an
-   * election, and sessions are not replicated until one succeeds.
+   * The delay before this member first repeats a failed request to become the leader. It is short,
+   * because such a request often fails during an election, and this host's new sessions are not
+   * replicated until one succeeds.
    */
   private static final Duration INITIAL_RETRY_DELAY = Duration.ofMillis(250);
 

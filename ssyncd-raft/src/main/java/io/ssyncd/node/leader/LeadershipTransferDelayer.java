@@ -48,7 +48,8 @@ public final class LeadershipTransferDelayer {
   }
 
   /**
-   * Completes when the transfer may begin, at the latest after {@link #MAX_DELAY}.
+   * Returns a future that completes once no member would take leadership back from the target to
+   * commit sessions created without a quorum. It completes after {@link #MAX_DELAY} at the latest.
    *
    * @param target the member that is to lead, or null for any member but this one
    */

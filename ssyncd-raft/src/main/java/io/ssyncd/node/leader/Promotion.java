@@ -235,7 +235,10 @@ public final class Promotion {
     return table.epoch() == epoch && config.name().equals(table.ingester());
   }
 
-  /** Describes the event that ended this leader's epoch, for log messages. */
+  /**
+   * Describes, for log messages, why this leader's changes are no longer accepted: a snapshot was
+   * restored, or another promotion took effect.
+   */
   private String describeEventThatSupersededPromotion() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
@@ -346,9 +349,10 @@ public final class Promotion {
   }
 
   /**
-   * Re-evaluates the quorum, the VIP and the deadline. Call periodically.
+   * Re-checks whether there is a quorum, whether this host holds the VIP and whether {@code
+   * promotion.deadline} has passed, and updates the state accordingly. Call periodically.
    *
-   * @param vipMayBeOnThisHost whether the VIP is on this host
+   * @param vipMayBeOnThisHost false only if the VIP is known to be absent from this host
    */
   public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
     if (leads

@@ -58,8 +58,8 @@ public final class QuorumLossRecovery {
   private static final Duration LEADERSHIP_REQUEST_TIMEOUT = Duration.ofMinutes(2);
 
   /**
-   * The maximum backoff between attempts to restore the local replica, during which clients are
-   * already arriving.
+   * The maximum backoff between attempts to write the locally stored records to Pound and the
+   * kernel while there is no quorum. Clients already reach this host while it waits.
    */
   private static final Duration MAX_WRITE_RETRY_DELAY = Duration.ofSeconds(15);
 

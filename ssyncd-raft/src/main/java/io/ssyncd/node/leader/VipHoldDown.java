@@ -36,9 +36,10 @@ final class VipHoldDown {
   /**
    * Creates a tracker that initially assumes that the VIP is on another host.
    *
-   * @param settle how long the VIP must normally stay on this host before leadership follows it
-   * @param holdDown the longer stay that is required if the VIP returns soon after leaving. A
-   *     return within this same duration counts as soon.
+   * @param settle how long the VIP must normally stay on this host before this member requests
+   *     leadership
+   * @param holdDown if the VIP returns to this host less than {@code holdDown} after leaving, it
+   *     must stay at least this long before this member requests leadership
    */
   VipHoldDown(Duration settle, Duration holdDown) {
     this.settle = settle.toNanos();

@@ -295,8 +295,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Passes the leader's configuration digests to the endpoints, so that each can tell whether a
-   * missing backend is missing only on this host.
+   * Passes the checksum of the leader's configuration of each farm to the local code that writes
+   * that farm's sessions. When a session names an unknown backend, that code can then tell whether
+   * the leader's configuration lacks the backend too.
    */
   private void copyConfigDigestsFromLeader() {
     String leader = components.raft.status().leader();

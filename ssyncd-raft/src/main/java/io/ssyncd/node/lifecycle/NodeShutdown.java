@@ -106,7 +106,8 @@ public final class NodeShutdown {
   }
 
   /**
-   * Polls the condition on the watch thread and returns whether it became true before the timeout.
+   * Blocks until the condition becomes true or the timeout expires, and returns whether it became
+   * true. The condition is evaluated on the thread that polls for the VIP.
    */
   private boolean awaitCondition(BooleanSupplier condition, Duration timeout) {
     CompletableFuture<Void> met = new CompletableFuture<>();
@@ -158,8 +159,9 @@ public final class NodeShutdown {
   }
 
   /**
-   * Writes the track file's final value. Uses the file's own thread, which may be in the middle of
-   * a write or blocked on the disk.
+   * Writes to keepalived's track file the VRRP priority adjustment that applies after ssyncd has
+   * exited, and removes the heartbeat file. Both run on the track file's writer thread, and the
+   * wait has a timeout because the disk may hang.
    */
   private void resetTrackFile() {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();

@@ -188,7 +188,8 @@ public final class DigestChecker {
   }
 
   /**
-   * Commits a marker entry and waits for every reachable member to report its digest at that index.
+   * Commits a log entry that makes every member compute a checksum (digest) of its replicated
+   * state, and waits for the reachable members to report their digests.
    *
    * @return the comparison, possibly without members that did not report in time; the future fails
    *     with {@link LogUnavailableException} if the entry cannot be committed

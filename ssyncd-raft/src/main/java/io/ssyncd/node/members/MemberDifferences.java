@@ -22,8 +22,8 @@ public final class MemberDifferences {
   public static Optional<Warning> membershipMismatchWarning(
       LogConfig config, List<LogMember> members) {
     if (config.pairing().isPresent()) {
-      // A daemon that runs in pair mode has no member list in a configuration file, so there is
-      // nothing to compare.
+      // In pair mode, the daemon is set up without a configuration file that lists the members.
+      // There is then no list to compare with the Raft membership.
       return Optional.empty();
     }
     SortedMap<String, LogMember> actualMembers = new TreeMap<>();

@@ -36,8 +36,8 @@ public final class MemberStatusCodec {
   private static final int PURGED = 10;
 
   /**
-   * The tag of a farm's configuration digest. An older release used tag 5 for an incompatible
-   * digest, which must not be compared with this one.
+   * The tag of the status message field that holds the checksum of a farm's configuration. Tag 5 is
+   * not reused, because an older release sent a differently computed checksum under it.
    */
   private static final int CONFIGURATION = 11;
 
@@ -294,7 +294,10 @@ public final class MemberStatusCodec {
     }
   }
 
-  /** Parses a promotion state, treating an unknown name as FOLLOWER. */
+  /**
+   * Parses the state that a member reports, such as FOLLOWER or ELECTED. An unknown name is read as
+   * FOLLOWER.
+   */
   private static NodeState parseState(String name) {
     for (NodeState state : NodeState.values()) {
       if (state.name().equals(name)) {

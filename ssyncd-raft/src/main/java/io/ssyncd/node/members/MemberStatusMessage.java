@@ -98,9 +98,10 @@ public record MemberStatusMessage(
   }
 
   /**
-   * The checksums of a member's replicated state at a marker entry.
+   * The checksums (digests) of a member's replicated state, computed at a log entry that asked all
+   * members for them.
    *
-   * @param index the marker's log index
+   * @param index the log index of that entry
    * @param digest the digest of the whole state
    * @param scopesComplete whether {@code scopes} lists every non-empty farm, table and map
    * @param scopes the record count and digest per farm, table or map, as far as they are known and

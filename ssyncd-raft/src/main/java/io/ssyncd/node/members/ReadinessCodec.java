@@ -15,9 +15,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Encodes the readiness field of a member status message. Each subject has a name (u8 length,
- * UTF-8) and an impact (u8). A subject that is not ready adds a deliberate flag (u8), the backlog
- * (u32), the estimate in milliseconds (u32) and the reason (u8 length, UTF-8). Big-endian.
+ * Encodes a member's readiness for a failover as a field of its status message. Integers are
+ * big-endian.
+ *
+ * <p>The field has one entry per resource, such as a farm. An entry holds the resource's name (u8
+ * length, UTF-8) and the impact that a failover would have on it (u8). If the resource is not
+ * ready, these values follow:
+ *
+ * <ul>
+ *   <li>whether the limitation is intentional (u8)
+ *   <li>the size of the backlog that the member must catch up on (u32)
+ *   <li>the estimated time to catch up, in milliseconds (u32)
+ *   <li>the reason (u8 length, UTF-8)
+ * </ul>
  */
 final class ReadinessCodec {
 

@@ -149,15 +149,13 @@ public final class UpgradeGate implements Proposer.EntryCompatibilityCheck {
   }
 
   /**
-   * Returns the members that prevent the use of a new log entry format, for the status output. The
-   * result contains:
+   * Returns the members that prevent the use of a new log entry format, for the status output.
+   * Members that run an older release are always listed.
    *
-   * <ul>
-   *   <li>Members that run an older release.
-   *   <li>Members that have sent no status message, but only on a leader that has tried to use the
-   *       new format. For {@link #LABELS}, these members are listed only after {@link
-   *       #UNREACHABLE_GRACE_PERIOD}, because sessions are still replicated in the meantime.
-   * </ul>
+   * <p>A member that has sent no status message is listed only if this member is the leader and has
+   * tried to use the new format. If the format is {@link #LABELS} (session keys with stable service
+   * IDs), that member is listed only after {@link #UNREACHABLE_GRACE_PERIOD}, because sessions are
+   * still replicated in the older format.
    *
    * <p>Formats of additional services, such as file sets, are not checked, because those services
    * report their own version mismatches.

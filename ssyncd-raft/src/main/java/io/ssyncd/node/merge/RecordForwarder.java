@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
  */
 final class RecordForwarder {
   /**
-   * The initial retry delay is short, because a new leader accepts records a few milliseconds after
-   * its election.
+   * The delay before the first retry of a failed forwarding request. It is short, because a new
+   * leader accepts records a few milliseconds after its election.
    */
   private static final Duration RETRY = Duration.ofMillis(10);
 

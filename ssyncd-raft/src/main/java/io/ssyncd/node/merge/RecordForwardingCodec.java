@@ -15,15 +15,18 @@ import java.util.List;
  * Encodes the request that forwards records to the leader, and its response; both are sent with
  * {@link io.ssyncd.log.ReplicatedLog#ask}.
  *
- * <p>A request is the byte 127, followed by a batch entry that contains only puts; its ingester,
- * epoch and sequence are unused. A response is one byte: 1 if every record was merged or rejected
- * as outdated, and 0 if the sender must retry. A 1.0.0 member rejects the request as a state
- * comparison of an unknown version.
+ * <p>A request is the byte 127, followed by the records, encoded like a Raft log entry that holds a
+ * batch of inserts. The batch's member name, epoch and sequence number are ignored. A response is
+ * one byte: 1 if every record was merged or rejected as outdated, and 0 if the sender must retry.
+ *
+ * <p>ssyncd 1.0.0 rejects the request, because it reads the byte 127 as an unknown protocol
+ * version.
  */
 final class RecordForwardingCodec {
   /**
-   * The first byte of a merge request. It must differ from the cluster service codes and from the
-   * version byte of comparison requests.
+   * The first byte of a request that forwards records to the leader. Requests between members are
+   * routed by their first byte, so no other request type may start with this value. The other types
+   * are state comparisons and requests of services such as file sets.
    */
   private static final byte TAG = 127;
 

@@ -30,8 +30,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Forwards the records that local sources collect in standby mode to the leader. On the leader,
- * also merges the records forwarded by all members, including itself.
+ * Sends the leader the records that clients create in this host's Pound or kernel while this member
+ * is not replicating them itself. On the leader, also merges the records sent by all members,
+ * including itself, into the replicated state.
  */
 public final class SessionMerge implements StatusPart, TableListener {
   /**
@@ -123,8 +124,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   /**
-   * Starts or stops the sources' standby mode. Call on the node thread several times a second, and
-   * when the VIP or the Raft role changes.
+   * Starts or stops collecting local records for forwarding to the leader. Call on the node thread
+   * several times a second, and when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
     if (vipMonitor.vipWatch().mayHoldVip()) {
@@ -239,8 +240,8 @@ public final class SessionMerge implements StatusPart, TableListener {
   }
 
   /**
-   * Returns a request handler that serves merge requests and delegates all others to {@code
-   * others}.
+   * Returns a handler for other members' requests. It serves the requests that forward records to
+   * the leader, and passes all others to {@code fallbackHandler}.
    */
   public ReplicatedLog.Questions createMergeRequestHandler(
       ReplicatedLog.Questions fallbackHandler) {

@@ -29,10 +29,11 @@ public final class HandoverPolicy {
   static final int MAX_FUTILE_HANDOVERS = 3;
 
   /**
-   * The upper limit of the growing pause between two handovers.
+   * The upper limit of the growing pause between two leadership handovers.
    *
-   * <p>Also the time after which a leader counts as stable. A stable leader forgets how often its
-   * past problems disappeared after a handover, except for problems that it has now.
+   * <p>A member also counts how often each of its problems disappeared when it stepped down, to
+   * recognise problems that leading causes. After leading for this long, it resets the counts of
+   * the problems that it no longer has.
    */
   static final Duration STABLE = Duration.ofMinutes(1);
 

@@ -41,8 +41,9 @@ public final class MemberReadinessRanking {
           .thenComparingInt(member -> componentsWithSeverityAtLeast(member, OUTAGE).size())
           .thenComparingInt(member -> componentsWithSeverityAtLeast(member, LOSS).size())
           .thenComparingInt(member -> componentsWithSeverityAtLeast(member, DELAY).size())
-          // In a tie, rank a proxy that sends no session events lower than one that rejects
-          // restored sessions, because the latter still replicates new sessions.
+          // In a tie, rank a member lower if its new sessions would not be replicated, because its
+          // Pound sends no session events. A member whose Pound only rejects restored sessions
+          // still replicates new ones.
           .thenComparingInt(
               member ->
                   componentsWithMatchingReadiness(
@@ -115,8 +116,9 @@ public final class MemberReadinessRanking {
   }
 
   /**
-   * Returns the severity of a failover's impact. Lost state and missing session events rank
-   * equally, because a handover from one to the other would lose the current sessions.
+   * Returns how severely a failover to a member would affect clients; higher is worse. Losing
+   * existing sessions and not replicating new sessions rank equally. Otherwise a leader could hand
+   * over just to trade one fault for the other, and lose the sessions that it is serving.
    */
   static int severity(Readiness readiness) {
     return switch (readiness.impact()) {

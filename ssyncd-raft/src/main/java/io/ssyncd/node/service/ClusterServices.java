@@ -112,8 +112,8 @@ public final class ClusterServices {
   }
 
   /**
-   * Returns the combined readiness of all services, by subject; see {@link
-   * ClusterService#readiness}.
+   * Returns the failover readiness of every resource that the services replicate, such as a file
+   * set or a dataset, keyed by the resource's name.
    */
   public Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();

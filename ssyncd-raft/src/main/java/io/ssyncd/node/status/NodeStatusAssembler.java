@@ -175,8 +175,8 @@ public final class NodeStatusAssembler {
   }
 
   /**
-   * Returns the record kinds that every release supports, plus any others that are enabled here or
-   * have records.
+   * Returns the record kinds to list in the status. Pound sessions and xt_recent entries are always
+   * listed. Other kinds are listed if they are enabled on this host or have records.
    */
   private List<Kind> kindsToShow() {
     Set<Kind> live =

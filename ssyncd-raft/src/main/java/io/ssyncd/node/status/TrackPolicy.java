@@ -38,7 +38,10 @@ public final class TrackPolicy {
   /** A value for keepalived's track file, with the reason for it. */
   public record TrackValue(int value, String why) {}
 
-  /** Records that the local replica was written to Pound and the kernel without a quorum. */
+  /**
+   * Records that this member, while it had no quorum, wrote its local copy of the replicated
+   * records to Pound and the kernel.
+   */
   void onLocalReplicaRestored() {
     replicaWritten = true;
   }

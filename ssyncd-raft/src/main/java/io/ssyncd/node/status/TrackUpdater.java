@@ -157,8 +157,8 @@ public final class TrackUpdater {
   }
 
   /**
-   * Updates the track file after the local replica was written to Pound and the kernel without a
-   * quorum.
+   * Updates keepalived's track file after this member, lacking a quorum, has written its local copy
+   * of the replicated records to Pound and the kernel.
    */
   public void onLocalReplicaRestored() {
     policy.onLocalReplicaRestored();
@@ -277,7 +277,10 @@ public final class TrackUpdater {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 
-  /** Returns the longest time for which this member keeps the VIP for the next leader. */
+  /**
+   * Returns the longest time for which this member keeps the VIP after it stops being the leader,
+   * while it waits for the new leader to become ready.
+   */
   public Duration maxVipHoldTime() {
     return hold.maxHoldTime();
   }
@@ -353,7 +356,10 @@ public final class TrackUpdater {
         : Readiness.READY;
   }
 
-  /** Writes the final not-ready value to the track file. Call on the track file's thread. */
+  /**
+   * Writes to keepalived's track file the VRRP priority adjustment that applies after ssyncd has
+   * exited. Call on the thread that writes the track file.
+   */
   public void close() {
     if (track != null) {
       track.close();

@@ -25,16 +25,19 @@ final class VipBlockerDetector {
   static final Duration HOST_PROBLEM_DELAY = Duration.ofSeconds(1);
 
   /**
-   * How long keepalived must stay in FAULT or at priority 1 before the problem is reported. The
-   * delay is longer than keepalived needs to read the track file and repeat a one-second check.
+   * How long keepalived must stay in FAULT or at VRRP priority 1 before this host counts as unable
+   * to take the VIP. The delay gives keepalived time to read its track file and to rerun a check
+   * script that has a one-second interval.
    */
   static final Duration VRRP_STATE_DELAY = Duration.ofSeconds(2);
 
   /**
-   * How long a failed keepalived check is assumed to keep failing after it has lowered the VRRP
-   * priority to 1. A timeout is needed because the recovery may be invisible. ssyncd reacts to the
-   * failure by subtracting 50 from the priority. With a base priority of 51 or less, the priority
-   * then stays at 1 even after the check recovers.
+   * How long this host counts as unable to take the VIP after a failed keepalived check has lowered
+   * its VRRP priority to the minimum of 1.
+   *
+   * <p>A timeout is needed because the priority may not rise when the check recovers. ssyncd reacts
+   * to the failure by subtracting 50 through the track file, which keeps a base priority of 51 or
+   * less at 1.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 

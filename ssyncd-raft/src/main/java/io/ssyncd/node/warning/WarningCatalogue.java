@@ -1414,11 +1414,12 @@ public enum WarningCatalogue {
   }
 
   /**
-   * Creates a warning with this entry's code, as in {@code LAG.with(text,
-   * WarningField.MEMBER.withValue(name))}.
+   * Creates a warning with this catalogue entry's code.
    *
    * @param text the event and its effect; the text must contain no client data if the status page
    *     may show this warning
+   * @param values the warning's structured fields, such as {@code
+   *     WarningField.MEMBER.withValue(name)}
    */
   public Warning createWarning(String text, WarningField.FieldValue... values) {
     Map<String, String> all = new HashMap<>();

@@ -35,13 +35,15 @@ final class NftElementWriter {
   static final long EXPIRY_TOLERANCE_MS = 50;
 
   /**
-   * The maximum number of attempts per element. Each retry halves the batch, so the last attempts
-   * send the element alone.
+   * The maximum number of attempts to write one element to the nftables map. A batch that the
+   * kernel rejects is retried in halves, so the last attempts send the element alone.
    */
   private static final int MAX_ATTEMPTS = 20;
 
   /**
-   * If a write takes longer than this, the expiry times of its elements are checked and corrected.
+   * The kernel starts an element's timeout only when the write completes, so a slow write delays
+   * the expiry. After a write that takes longer than this, the expiry times of its elements are
+   * checked and corrected.
    */
   private static final long SLOW_MS = 20;
 

@@ -15,7 +15,10 @@ import java.util.Set;
 
 /** Checks that a map's type and size fit the replicated records. Not thread-safe. */
 final class NftMapCompatibilityCheck {
-  /** The number of records whose type is compared. The records of a map normally share one type. */
+  /**
+   * How many replicated records are sampled to check that their key and value types match the
+   * nftables map. A sample is enough, because the records of a map normally have the same types.
+   */
   private static final int TYPE_SAMPLE = 64;
 
   /**

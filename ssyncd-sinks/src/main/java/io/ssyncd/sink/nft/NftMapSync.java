@@ -128,8 +128,8 @@ final class NftMapSync {
   }
 
   /**
-   * Reports the expected result of a dry run, and returns the number of elements that the map would
-   * need to hold. Replacing an existing element needs no free space.
+   * Counts in the dry-run report how many elements would be written, removed or refused because the
+   * map is full. Returns the number of elements that the map would hold if it had no size limit.
    */
   private int reportDryRunAndCountNeededElements() {
     int staying = existing.size() - dropped.size();
@@ -189,10 +189,10 @@ final class NftMapSync {
       } else if (current == null && seenByPoller.test(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedDuringWrite(each, now)) {
-        // The element was deleted from the replicated state while this write was running, so do not
-        // restore it. This case also covers an element that was deleted on this host, once that
-        // deletion is committed. The previous branch misses such an element, because the map
-        // scanner has forgotten its key by then. Keep the two branches in this order.
+        // Do not restore the element, because it was deleted from the replicated state while this
+        // write was running. This check must come after the seenByPoller check. The poller forgets
+        // a locally deleted key once the deletion is committed, and only this check then catches
+        // that key.
         tally.unchanged(1);
       } else if (!isValidBackend.test(each.data())) {
         tally.refused(

@@ -156,8 +156,8 @@ public final class NftSink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     MapShape map = kernelMaps.find(scope.name()).orElse(null);
     if (map == null || map.objection().isPresent()) {
-      // Skip a missing or unusable map without a warning, because polling the map or writing it in
-      // full already raises one.
+      // Skip a missing or unusable nftables map silently. The periodic scan of the maps, or a write
+      // of the whole map, already warns the operator about it.
       return 0;
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
@@ -249,10 +249,9 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // During a follower's background write, only ssyncd changes the nftables map, so it is enough
-    // to write the records that changed since the last write. The exception is the periodic full
-    // write, which compares all records. That write is recognized by its empty list of requested
-    // maps.
+    // On a follower, only ssyncd changes the nftables map, so a background write needs only the
+    // records that changed since the last write. The exception is a request that names no maps.
+    // That request is the periodic full write, which compares all records.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =
@@ -276,7 +275,10 @@ public final class NftSink implements SessionSink {
     return Optional.of(order.routine() ? report : logReport(report));
   }
 
-  /** Reports xt_recent clients as refused if no map on this host accepts their IP version. */
+  /**
+   * Counts xt_recent clients as refused in the write report if no nftables map on this host accepts
+   * their IP version. An example is an IPv6 client on a host that has only an IPv4 map.
+   */
   private void reportOtherIpVersionClients(
       MapShape map,
       RecentToNftConverter recent,

@@ -57,9 +57,9 @@ final class WrittenNftMapTracker {
   private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether this member is acting as a follower, in which case its nftables maps are checked for
-   * lost elements. {@link #pollMapsToRewrite}, which only followers call, sets the flag. {@link
-   * #checkForLostElements} clears it.
+   * Whether {@link #pollMapsToRewrite} was called since the last {@link #checkForLostElements}.
+   * Only followers poll, so true means that this member is a follower. Only a follower checks its
+   * nftables maps for lost elements.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -94,8 +94,8 @@ final class WrittenNftMapTracker {
   }
 
   /**
-   * Returns the record that the last write left for a key, or null if it is unknown. May be called
-   * from any thread.
+   * Returns the record with this key as of ssyncd's last write to the key's nftables map, or null
+   * if it is unknown. May be called from any thread.
    */
   @Nullable SessionRecord lastWrittenRecord(SessionKey key) {
     WrittenMap last = known.get(key.scopeName());

@@ -72,7 +72,7 @@ public final class BackupListener implements AutoCloseable {
     /** Adds a listener that is notified of each log entry applied from now on. */
     void onApplied(TableListener listener);
 
-    /** Stops notifying the listener of applied log entries. */
+    /** Removes a listener, so that it is no longer notified of applied log entries. */
     void noMore(TableListener listener);
   }
 

@@ -34,7 +34,12 @@ public record BackupListenerConfig(
     this(listen, allow, MAX_WAITING, DEFAULT_WRITE_TIMEOUT);
   }
 
-  /** Returns a copy with the given queue limit and write timeout. */
+  /**
+   * Returns a copy with the given queue limit and write timeout.
+   *
+   * @param waiting the maximum number of queued changes per backup
+   * @param writeTimeout how long a write may block before the backup is disconnected
+   */
   public BackupListenerConfig withBounds(int waiting, Duration writeTimeout) {
     return new BackupListenerConfig(listen, allow, waiting, writeTimeout);
   }

@@ -81,8 +81,9 @@ final class LegacyBackupFrameWriter {
   }
 
   /**
-   * Detects a second service on one listener. A legacy backup drops all other services of a
-   * listener when a new one appears.
+   * Notes in the statistics when sessions of two Pound services on the same listener are sent. A
+   * legacy backup (the old C++ ssyncd) keeps only the service that appeared last, so it loses the
+   * other service's sessions.
    */
   private void detectListenerWithMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());

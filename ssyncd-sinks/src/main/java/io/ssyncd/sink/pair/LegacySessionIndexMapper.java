@@ -9,10 +9,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates replicated sessions to the listener and service indexes of this host's Pound, which
- * legacy backups use. The cluster identifies a service by a label, or by index in older records.
- * While a session exists in both forms, the backup gets the newer one. Each connection has its own
- * instance; not thread-safe.
+ * Translates replicated sessions for a legacy backup (the old C++ ssyncd), which identifies
+ * listeners, services and backends by their positions in pound.cfg. Replicated sessions normally
+ * use stable IDs instead, which survive a reordering of that file. The translation uses this host's
+ * pound.cfg.
+ *
+ * <p>Older records still use positions. If a session is replicated in both forms, the backup gets
+ * the newer one. Each connection has its own instance. Not thread-safe.
  */
 final class LegacySessionIndexMapper {
   private static final long RECHECK_INTERVAL_NANOS = 1_000_000_000;
@@ -38,8 +41,8 @@ final class LegacySessionIndexMapper {
   }
 
   /**
-   * Returns the session with the indexes of this host's Pound, or null if that Pound lacks its
-   * service or backend.
+   * Returns the session with its listener, service and backend given as positions in this host's
+   * pound.cfg. Returns null if that file lacks the service or backend.
    */
   @Nullable HttpSession toLocalIndexes(HttpSession session) {
     HttpSession mapped =
@@ -55,7 +58,8 @@ final class LegacySessionIndexMapper {
   }
 
   /**
-   * Returns the key with the indexes of this host's Pound, or null if that Pound lacks its service.
+   * Returns the session key with its listener and service given as positions in this host's
+   * pound.cfg. Returns null if that file lacks the service.
    */
   @Nullable HttpKey toLocalIndexes(HttpKey key) {
     return key.isLabelled() ? (HttpKey) localRecords.here(key).orElse(null) : key;
@@ -83,8 +87,9 @@ final class LegacySessionIndexMapper {
   }
 
   /**
-   * Returns the same client's session under its other key form (label or index), or null if the
-   * replicated state has none.
+   * A session can be replicated under two keys: one with its service's stable ID, and one with the
+   * service's position in pound.cfg. Given one key, returns the replicated session under the other
+   * key, or null if there is none.
    */
   @Nullable HttpSession findUnderAlternateKeyForm(HttpKey key) {
     return (HttpSession) localRecords.other(key, table);

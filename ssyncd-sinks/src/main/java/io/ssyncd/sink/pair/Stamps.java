@@ -4,8 +4,8 @@ import io.ssyncd.session.RecentEntry;
 import java.io.IOException;
 
 /**
- * Converts the timestamps of xt_recent entries to jiffies for a legacy backup, which writes them to
- * its kernel unchanged.
+ * Converts the timestamps of xt_recent entries to jiffies (kernel ticks) for a legacy backup (C++
+ * ssyncd), which writes them to its kernel unchanged.
  */
 @FunctionalInterface
 public interface Stamps {

@@ -91,8 +91,9 @@ final class DirtySessionKeys {
   }
 
   /**
-   * Returns the replicated records for the given keys. A key that uses Pound's indexes is also
-   * looked up by its service label.
+   * Returns the replicated sessions for the given keys. If a key identifies its service by position
+   * in pound.cfg, the equivalent key with the service's stable ID is looked up too. A session may
+   * be replicated under either key.
    */
   static List<SessionRecord> lookUpRecords(
       Set<HttpKey> keys, TableView table, @Nullable PoundFarm farm) {

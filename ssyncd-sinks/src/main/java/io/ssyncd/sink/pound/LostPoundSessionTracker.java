@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /** Queues the sessions that Pound has lost for the next write, and counts them. Thread-safe. */
 final class LostPoundSessionTracker {
   /**
-   * The number of lost sessions at which a standby rewrites them early. Rewriting this many during
-   * a failover would use much of the one second that a failover may take.
+   * A standby rewrites sessions to its Pound early once Pound has lost this many. Otherwise they
+   * would have to be written during a failover, which should finish within one second.
    */
   private static final int FAILOVER_DELAY_THRESHOLD = 2_000;
 
@@ -24,9 +24,9 @@ final class LostPoundSessionTracker {
   private final AtomicInteger count = new AtomicInteger();
 
   /**
-   * The replicated state, or null unless the last write to Pound was a follower's background write.
-   * When Pound drops a session, this state shows whether the replicated copy has expired too. An
-   * expired session need not be written again.
+   * The replicated state, which is used to check whether a session that Pound dropped has expired
+   * and so need not be written again. Only followers make that check, so this field is null unless
+   * the last write to Pound was a follower's background write.
    */
   private volatile @Nullable TableView standbyTable;
 

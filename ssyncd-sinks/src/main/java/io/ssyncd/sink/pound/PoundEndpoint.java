@@ -200,8 +200,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Deletes nothing and returns an empty map, because Pound cannot delete sessions. Calls {@link
-   * #resyncAfterDeletion} instead.
+   * Deletes nothing and returns an empty map, because Pound has no command to delete sessions.
+   * Instead, re-reads Pound's sessions, so that a session is replicated again if its client
+   * returns.
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
@@ -210,8 +211,9 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Deletes nothing and returns 0, because Pound cannot delete sessions. Calls {@link
-   * #resyncAfterDeletion} instead if a key belongs to this farm.
+   * Deletes nothing and returns 0, because Pound has no command to delete sessions. Instead, if a
+   * key belongs to this farm, re-reads Pound's sessions, so that a session is replicated again if
+   * its client returns.
    */
   @Override
   public int forget(Collection<SessionKey> keys) {

@@ -49,9 +49,9 @@ final class PoundSessionSender {
   }
 
   /**
-   * Resets the progress counter to "no write in progress". Call this method only after the written
-   * sessions have been verified. Until then, {@link #remainingSessions} must keep reporting a
-   * running write with zero sessions left.
+   * Makes {@link #remainingSessions} report that no write is in progress. Call this method only
+   * after the written sessions have been verified, because the verification counts as part of the
+   * write.
    */
   void resetProgress() {
     remaining = -1;

@@ -52,7 +52,12 @@ final class PoundSessionView {
     return missing;
   }
 
-  /** Returns whether the dump contains the session as it was written, or in a newer state. */
+  /**
+   * Returns whether Pound's session dump {@code after} contains the session that ssyncd wrote, or a
+   * newer version of it.
+   *
+   * @param mirror ssyncd's local copy of the sessions that Pound has reported
+   */
   static boolean isConfirmedByDump(HttpSession written, Mirror mirror, Dump after) {
     HttpSession inPound = mirror.get(written.key(), after);
     return inPound != null && PoundWritePlan.isUpToDate(inPound, written);

@@ -34,10 +34,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes missing and outdated sessions into a farm's Pound. A write that an operator requests takes
- * a dump of Pound's sessions, sends the differences, and verifies them with a second dump. A write
- * never takes more than two dumps, because dumps under load have crashed Pound 2.8a.15. If
- * configured, poundctl also verifies the write; see {@link PoundWriteVerifier}.
+ * Writes replicated sessions into a farm's Pound if they are missing or outdated there. A write
+ * that an operator requests takes a dump of Pound's sessions, sends the differences, and verifies
+ * them with a second dump. A write never takes more than two dumps, because dumps under load have
+ * crashed Pound 2.8a.15. If configured, poundctl also verifies the write; see {@link
+ * PoundWriteVerifier}.
  *
  * <p>Standby sync compares only changed sessions and usually needs no dump; see {@link
  * PoundSessionView}. A promotion does the same, and verifies in the background; see {@link
@@ -234,8 +235,8 @@ public final class PoundSink implements SessionSink {
     if (order.dryRun()) {
       planWrite(order, null, farm, description, tally, before);
     } else {
-      // The write below normally compares only the changed sessions. It compares all sessions if an
-      // operator requested it, or if ssyncd has not yet written to this Pound process.
+      // Note the current clock offset before writing. If this write is the rewrite of sessions that
+      // follows a step of the system clock, the offset is recorded once the write succeeds.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
@@ -369,13 +370,13 @@ public final class PoundSink implements SessionSink {
    * Returns a dump (a full listing) of Pound's sessions. Requests a new dump only if the last one
    * cannot be reused.
    *
-   * <p>ssyncd keeps the last dump up to date by applying Pound's session events to it. Its age
-   * therefore does not matter for a dry run, for a new leader's write, for a follower's background
-   * write, or while Pound serves clients.
+   * <p>ssyncd keeps the last dump up to date by applying Pound's session events to it. An old dump
+   * is therefore reused for a dry run, a new leader's write, a follower's background write, or
+   * while Pound serves clients.
    *
-   * <p>An interrupted write stops Pound's events until the next dump. Without events, a follower
-   * cannot tell whether Pound serves clients. The follower then requests a dump and skips its
-   * write.
+   * <p>After an interrupted write, Pound sends no session events until the next dump. A follower
+   * needs those events to tell whether Pound serves clients. In that case the follower requests a
+   * dump and skips its write.
    */
   private Dump getOrRequestDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {

@@ -19,25 +19,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sessions that are missing or outdated in Pound and may be written to it. All sessions use the
- * indexes of that Pound.
+ * The replicated sessions that are missing or outdated in the local Pound and may be written to it.
+ * Each session identifies its listener, service and backend by their positions in that Pound's
+ * pound.cfg.
  *
  * @param toWrite the sessions to write, most recently used first, because those clients are the
  *     most likely to return soon
  * @param upToDateCount the number of sessions that are already up to date in Pound
- * @param presentInPoundCount the number of replicated sessions that Pound has in any state
+ * @param presentInPoundCount the number of replicated sessions that Pound has, whether up to date
+ *     or not
  */
 record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presentInPoundCount) {
 
   /**
-   * Builds a plan by comparing replicated sessions with Pound's.
+   * Builds a plan by comparing the replicated sessions with those in Pound.
    *
    * @param records all of the farm's replicated sessions, or only those that may have changed
    * @param poundSessions Pound's current sessions
    * @param farm the configuration that Pound loaded, or null if it is unknown
-   * @param description explains why the configuration is unknown
-   * @param refreshes the maximum number of {@linkplain #differsOnlyBySmallTimestampAdvance minor
-   *     refreshes} to write
+   * @param description the reason to report if {@code farm} is null
+   * @param refreshes the maximum number of sessions to rewrite only because Pound's copy has a
+   *     slightly older timestamp
    * @param refused receives the keys of sessions that cannot be written yet
    * @param tally counts the unchanged and refused sessions
    */
@@ -139,9 +141,11 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
   }
 
   /**
-   * Describes a session whose service or backend this host's Pound lacks.
+   * Returns a description, for the operator, of a session whose service or backend is missing from
+   * this host's pound.cfg.
    *
-   * @param key the key with Pound's indexes, or null if the service does not exist locally
+   * @param key the session's key with its service given as a position in the local pound.cfg, or
+   *     null if that file lacks the service
    */
   private static String describeUnmappableSession(HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())

@@ -36,15 +36,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class UnmappableSessionDetector {
   /**
-   * When the leader replicates a session, the session's backend evidently exists in the leader's
-   * Pound. This is how long that evidence stays valid.
+   * How long the leader is assumed to still have a backend after it last replicated a session for
+   * that backend.
    */
   private static final Duration BACKEND_IN_USE_PERIOD = Duration.ofMinutes(1);
 
   /**
-   * Limits the memory for tracking backends that occur in replicated sessions but not in this
-   * host's pound.cfg. A missing backend beyond this limit is not tracked. It affects this member's
-   * readiness only if the local pound.cfg differs from the leader's.
+   * The maximum number of tracked backends that occur in replicated sessions but not in this host's
+   * pound.cfg. The limit bounds memory use. Sessions of further missing backends make this member
+   * not ready only if its pound.cfg differs from the leader's.
    */
   private static final int MAX_BACKENDS = 4096;
 

@@ -82,8 +82,9 @@ public final class ReadinessPoller implements AutoCloseable {
   }
 
   /**
-   * Creates a poller that always pauses for the given interval between checks. Other pollers pause
-   * longer after an expensive check, which would be too slow for a liveness check.
+   * Creates a poller that always pauses for exactly the given interval between checks. By default,
+   * a poller pauses longer after an expensive check. That would delay a check that must detect a
+   * failure quickly.
    */
   public static ReadinessPoller withFixedInterval(String subject, Duration interval, Check check) {
     return new ReadinessPoller(subject, interval, TIMEOUT, 0, check);

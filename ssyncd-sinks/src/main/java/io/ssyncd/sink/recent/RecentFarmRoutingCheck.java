@@ -10,9 +10,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Inspects the routing that an xt_recent farm may need besides its tables: IP forwarding and NAT
- * rules. A farm that routes by firewall mark has no NAT rules, so only a comparison with the other
- * members shows what is required. Not thread-safe.
+ * Checks whether this host has IP forwarding and NAT rules, which a farm that uses xt_recent may
+ * need. Their absence is not always a fault, because a farm that routes by firewall mark has no NAT
+ * rules. Members therefore compare their results to find a host that lacks something. Not
+ * thread-safe.
  */
 final class RecentFarmRoutingCheck implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RecentFarmRoutingCheck.class);

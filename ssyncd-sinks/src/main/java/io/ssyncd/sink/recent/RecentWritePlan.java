@@ -250,7 +250,10 @@ final class RecentWritePlan {
     EXTRA
   }
 
-  /** An entry or an existing row that competes for space in the table. */
+  /**
+   * A replicated entry or an existing kernel row that needs a place in the xt_recent table. If the
+   * table is too small for all candidates, the most recently seen ones are kept.
+   */
   private record TableSlotCandidate(
       long lastSeenMs,
       RecentAddress address,
@@ -340,8 +343,8 @@ final class RecentWritePlan {
   }
 
   /**
-   * Keeps the most recently seen candidates that fit into the table, and sorts the writes oldest
-   * first.
+   * Fits the replicated entries and existing kernel rows into the xt_recent table's capacity, by
+   * dropping the least recently seen ones. Then sorts the entries to write, oldest first.
    */
   private void applyCapacityLimit(List<TableSlotCandidate> candidates, PlanContext context) {
     candidates.sort(Comparator.comparingLong(TableSlotCandidate::lastSeenMs));

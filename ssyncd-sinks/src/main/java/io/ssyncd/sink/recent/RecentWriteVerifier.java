@@ -50,8 +50,8 @@ final class RecentWriteVerifier {
         return new RowVerificationResult(null, 0);
       }
     }
-    // The write is verified even if none of its timestamps is left in the row, because newer
-    // packets may have displaced them all.
+    // The write counts as successful even if the row contains none of the written timestamps. A row
+    // holds a limited number of timestamps, so newer packets may have overwritten them all.
     return new RowVerificationResult(
         writtenStamps == 0 ? row : keepOnlyOldestTimestamps(row, writtenStamps), writtenStamps);
   }

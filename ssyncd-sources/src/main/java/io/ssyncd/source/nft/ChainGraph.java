@@ -23,7 +23,8 @@ final class ChainGraph {
     final Set<InetAddress> backends = new HashSet<>();
 
     /**
-     * Whether a DNAT rule of the chain translates to an address that is not in {@link #backends}.
+     * Whether the chain has a DNAT rule whose target addresses could not be determined, so that
+     * {@link #backends} may be incomplete.
      */
     boolean unknownBackends;
 

@@ -95,6 +95,8 @@ public record FieldTypes(List<FieldType> fields) {
    * Converts the firewall mark fields of an nftables key or value between the kernel's host byte
    * order and the big-endian order of replicated records. The same call converts in either
    * direction.
+   *
+   * @param registers the raw bytes of the key or value
    */
   public Bytes swapMarks(Bytes registers) {
     if (ByteOrder.nativeOrder() == ByteOrder.BIG_ENDIAN || !fields.contains(FieldType.MARK)) {
@@ -118,6 +120,8 @@ public record FieldTypes(List<FieldType> fields) {
   /**
    * Formats each field of a record's key or data in nft syntax. A value of the wrong length is
    * returned in hexadecimal.
+   *
+   * @param registers the raw bytes of the key or data, as stored in a record
    */
   public List<String> texts(Bytes registers) {
     if (registers.length() != bytes()) {
@@ -133,7 +137,11 @@ public record FieldTypes(List<FieldType> fields) {
     return texts;
   }
 
-  /** Formats a record's key or data in nft syntax, such as {@code 10.0.0.1 . 80}. */
+  /**
+   * Formats a record's key or data in nft syntax, such as {@code 10.0.0.1 . 80}.
+   *
+   * @param registers the raw bytes of the key or data, as stored in a record
+   */
   public String text(Bytes registers) {
     return String.join(" . ", texts(registers));
   }

@@ -23,8 +23,8 @@ public final class HostMaps {
   }
 
   /**
-   * Returns why netlink is unavailable, or empty if netlink works. Without netlink, ssyncd runs the
-   * nft program at ten times the CPU cost.
+   * Returns why the kernel's netlink interface to nftables is unavailable, or empty if netlink
+   * works. Without netlink, ssyncd runs the nft program at ten times the CPU cost.
    */
   public static Optional<String> withoutNetlink() {
     return NETLINK_LOAD_ERROR;

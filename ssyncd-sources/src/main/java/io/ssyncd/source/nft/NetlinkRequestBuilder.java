@@ -22,7 +22,10 @@ final class NetlinkRequestBuilder {
   private static final int HEADER_RESERVE_BYTES = 64;
   private static final int INITIAL_CAPACITY = 64 * 1024;
 
-  /** A larger buffer is discarded instead of being reused for the next request. */
+  /**
+   * The largest buffer size, in bytes, that is kept for the next request. A buffer that has grown
+   * beyond this size is replaced with a small one.
+   */
   private static final int MAX_RETAINED_CAPACITY = 1024 * 1024;
 
   private ByteBuffer out = NetlinkSocket.allocateNativeBuffer(INITIAL_CAPACITY);

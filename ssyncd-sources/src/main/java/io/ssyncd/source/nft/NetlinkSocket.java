@@ -41,7 +41,7 @@ final class NetlinkSocket implements Closeable {
   private static final int MSG_DONTWAIT = 0x40;
   private static final int NLMSG_NOOP = 1;
 
-  /** The size of {@code struct sockaddr_nl}, and the offset of its port ID. */
+  /** The size of {@code struct sockaddr_nl} in bytes. */
   private static final int ADDRESS_BYTES = 12;
 
   private static final int PORT = 4;

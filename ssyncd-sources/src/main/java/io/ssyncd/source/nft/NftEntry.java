@@ -96,8 +96,8 @@ public record NftEntry(
   }
 
   /**
-   * Returns the element's key bytes from a record key, without the type prefix. Packet marks are
-   * big-endian.
+   * Extracts the raw bytes of an nftables element's key from a replicated record's key, without the
+   * type prefix. Packet marks are big-endian.
    */
   public static Bytes registers(OpaqueKey key) {
     byte[] all = key.key().toArray();

@@ -11,9 +11,10 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Deletes expired nftables records that are not in the local kernel. Such elements expired while no
- * member was scanning, or had expired before they could be written. One instance belongs to one
- * poller. Not thread-safe.
+ * Deletes expired nftables records from the replicated state if the local kernel has no element for
+ * them. The normal map scan misses these records, because it deletes only elements that it has
+ * seen. Such a record expired while no member was scanning, or before it could be written to the
+ * kernel. One instance belongs to one poller. Not thread-safe.
  */
 final class NftExpirySweep {
   /** How long a record is kept after its expiry, to allow for clock differences between members. */
@@ -57,8 +58,8 @@ final class NftExpirySweep {
   private void sweepMap(Scope scope, long nowMs) {
     NftMapTracker map = registry.get(scope.name());
     if (map != null && !map.hasCompletedScan()) {
-      // Wait for the map's first scan, because the kernel may have newer versions of these
-      // elements.
+      // Do not delete this map's expired records before the map has been scanned once, because
+      // packets may have refreshed their elements in the kernel.
       return;
     }
     for (SessionRecord record : reporter.table().records(scope)) {

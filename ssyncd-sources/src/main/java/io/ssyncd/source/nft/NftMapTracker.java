@@ -28,9 +28,10 @@ import java.util.concurrent.TimeUnit;
  */
 final class NftMapTracker {
   /**
-   * The number of scans after the first scan in which a newly seen element is checked for being
-   * stale. The check is needed because the kernel's listing can omit existing elements. An element
-   * that first appears after these scans is assumed to be new.
+   * For this many scans after the first one, an element that appears for the first time is checked
+   * for being an outdated copy of a deleted or newer record. The check is needed because the
+   * kernel's first listing may have omitted the element. An element that appears after these scans
+   * is assumed to be new.
    */
   static final int STALE_CHECK_SCANS = 10;
 
@@ -40,7 +41,10 @@ final class NftMapTracker {
    */
   static final long KERNEL_ROUNDING_MS = 12;
 
-  /** The possible error of an expiry time that was measured on a busy host or replicated. */
+  /**
+   * Two expiry times that differ by at most this much count as equal. Measuring an expiry time on a
+   * busy host, or replicating it, can cause an error of this size.
+   */
   static final long EXPIRY_TOLERANCE_MS = 100;
 
   /** Element flag: the kernel has returned the element during the current scan or expiry check. */
@@ -53,9 +57,10 @@ final class NftMapTracker {
   private static final int EXPIRY_DECREASED = 2;
 
   /**
-   * Element flag: the cluster has newer information than this kernel's element. The element is not
-   * replicated until a packet refreshes it. For a flagged element, {@link
-   * NftElementCache#reportedExpiryMs} stores when the flag was set.
+   * Element flag: the kernel's element is outdated, because the cluster has deleted its record or
+   * holds a newer version. The element is not replicated until a packet refreshes it. While the
+   * flag is set, {@link NftElementCache#reportedExpiryMs} holds the time at which it was set, not
+   * an expiry time.
    */
   private static final int OUTDATED = 4;
 
@@ -75,8 +80,9 @@ final class NftMapTracker {
   private long firstScanEndMs;
 
   /**
-   * How many more scans check newly seen elements for being stale. The kernel's first listing of
-   * the map can omit existing elements, so an element that appears later is not necessarily new.
+   * The number of remaining scans in which an element that appears for the first time is checked
+   * for being an outdated copy of a deleted or newer record. Such an element is not necessarily
+   * new, because the kernel's first listing of the map may have omitted it.
    */
   private int staleCheckScansLeft;
 
@@ -325,7 +331,9 @@ final class NftMapTracker {
   }
 
   /**
-   * Returns how far an active client's expiry must advance before the element is replicated again.
+   * Returns by how many milliseconds packets must extend an element's expiry time before the new
+   * expiry time is replicated. This threshold limits the Raft log traffic that an active client
+   * causes.
    */
   private long refreshThresholdMs(NftEntry local) {
     return Math.max(EXPIRY_TOLERANCE_MS, local.lifeMs() * refreshPercent / 100);
@@ -367,10 +375,11 @@ final class NftMapTracker {
   }
 
   /**
-   * Removes the given elements from the cache and reports their deletion, unless the current scan
-   * has seen them with an expiry time. The caller must first have looked up the keys in the kernel.
+   * Handles elements that have disappeared from the kernel's map: removes them from the cache and
+   * submits their deletion for replication. Skips each element that the current scan has found with
+   * an expiry time. The caller must first have looked up the keys in the kernel.
    *
-   * @return whether any deletion was reported
+   * @return whether any deletion was submitted
    */
   synchronized boolean removeElementsNotSeenInThisScan(List<Bytes> keys) {
     boolean reported = false;

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * scan.
  */
 final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable {
-  /** Lookups may use one tenth of a CPU on average. */
+  /** The nftables lookups for new clients may use at most 1/10 of one CPU on average. */
   static final int CPU_SHARE_DIVISOR = 10;
 
   /** The CPU time that lookups may use in a burst after an idle period. */

@@ -48,7 +48,8 @@ final class NftRuleTextParser {
     targetChain.hasRules |= !text.isEmpty() && !text.equals("comment");
     MAP.matcher(text).results().forEach(found -> targetChain.maps.add(found.group(1)));
     TARGET.matcher(text).results().forEach(found -> targetChain.targets.add(found.group(1)));
-    // The targets of a named verdict map are unknown, because {@code nft -t} omits its elements.
+    // A rule with "vmap @NAME" jumps to the chains that a named verdict map lists. Those chains are
+    // unknown, because the parsed output of "nft -t" omits map elements.
     targetChain.unknownTargets |= text.contains("vmap @");
     targetChain.snat |= SNAT.matcher(text).find();
     Matcher dnat = DNAT.matcher(text);

@@ -56,8 +56,9 @@ final class NftStandbyChangeFilter {
     if (!live || !created.wasCreatedRecently(local.key(), local.usedMs())) {
       return local;
     }
-    // Make the replicated record newer than the local element by more than the expiry tolerance, so
-    // that the next write to the kernel replaces the local element.
+    // Advance the replicated record's timestamp past the local element's, by more than the margin
+    // within which two times count as equal. The next write to the kernel then replaces the local
+    // element.
     return replicated.later(
         local.usedMs() - replicated.usedMs() + NftMapTracker.EXPIRY_TOLERANCE_MS + 1);
   }

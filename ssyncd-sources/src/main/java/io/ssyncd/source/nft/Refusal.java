@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
  * @param why the type of error
  */
 public record Refusal(@Nullable Bytes key, Why why) {
-  /** The kernel errors that callers need to distinguish. */
+  /**
+   * The reason why the kernel rejected an nftables write, limited to the errors that callers need
+   * to distinguish.
+   */
   public enum Why {
     /** An element to delete does not exist ({@code ENOENT}). */
     GONE,

@@ -69,7 +69,10 @@ public final class DumpEnd {
     return frame instanceof PairFrame.Refused || frame instanceof PairFrame.Other;
   }
 
-  /** Ends the dump if the quiet period has elapsed, and returns the current state. */
+  /**
+   * Marks the legacy master's dump as ended if no frame has arrived for the configured time.
+   * Returns how the dump ended, or {@code NOT_YET} if it is still running.
+   */
   How endDumpIfQuietPeriodElapsed(long nanos) {
     if (endReason == How.NOT_YET && nanos - lastFrameNanos >= quietNanos) {
       endReason = How.QUIET;

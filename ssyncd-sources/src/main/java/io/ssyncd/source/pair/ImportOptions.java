@@ -50,12 +50,16 @@ public record ImportOptions(
     return new ImportOptions(rate, deleteHold, thinning, farms, places);
   }
 
-  /** Returns a copy with the given delay for deletions. */
+  /** Returns a copy with the given delay before an unexpired record is deleted. */
   public ImportOptions withDeleteHold(Duration hold) {
     return new ImportOptions(jiffiesPerSecond, hold, thinning, farms, places);
   }
 
-  /** Returns a copy with the given throttling of last-access updates. */
+  /**
+   * Returns a copy with the given throttling of last-access updates.
+   *
+   * @param wanted how far a session's last access must advance before it is replicated again
+   */
   public ImportOptions withThinning(Thinning wanted) {
     return new ImportOptions(jiffiesPerSecond, deleteHold, wanted, farms, places);
   }
@@ -63,6 +67,8 @@ public record ImportOptions(
   /**
    * Returns a copy of these options that stores imported sessions under stable service IDs instead
    * of pound.cfg positions. The conversion starts once all members support stable IDs.
+   *
+   * @param known converts pound.cfg positions to stable IDs
    */
   public ImportOptions withPlaces(HostRecords known) {
     return new ImportOptions(jiffiesPerSecond, deleteHold, thinning, farms, known);

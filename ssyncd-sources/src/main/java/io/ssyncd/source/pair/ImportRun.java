@@ -91,7 +91,7 @@ public final class ImportRun {
   /** Receives a progress report every second, on the import's thread. */
   public interface Progress {
     /**
-     * Receives the current progress.
+     * Receives the import's current progress report.
      *
      * @throws IOException to end the import, for example because the client has disconnected
      */

@@ -28,7 +28,12 @@ final class ImportedKeySet {
     this.capacity = capacity;
   }
 
-  /** Tracks a key, and returns true if the key was new and there was capacity for it. */
+  /**
+   * Remembers the key of an imported record. Returns true if the key was new and there was capacity
+   * for it.
+   *
+   * @param connection the sequence number of the connection on which the legacy master sent the key
+   */
   boolean add(SessionKey key, int connection) {
     if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
       overflows++;
@@ -64,7 +69,10 @@ final class ImportedKeySet {
     return new TreeMap<>(countByScope);
   }
 
-  /** Returns how many keys were last sent on a connection before the given one. */
+  /**
+   * Returns how many imported keys the legacy master has not sent again since the connection with
+   * the given sequence number began. Each reconnect increments that number.
+   */
   long countNotSeenSince(int connection) {
     return lastConnectionByKey.values().stream().filter(last -> last < connection).count();
   }

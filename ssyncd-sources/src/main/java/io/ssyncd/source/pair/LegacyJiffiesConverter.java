@@ -32,7 +32,10 @@ final class LegacyJiffiesConverter {
   /** An upper bound for any plausible uptime: 30 years. */
   private static final long LONGEST_UPTIME_S = 30L * 365 * 86_400;
 
-  /** The tolerance for delayed updates, clock adjustments and scheduling delays. */
+  /**
+   * How far the legacy master's timestamps may deviate from the expected time before they count as
+   * inconsistent. The margin allows for delayed updates, clock adjustments and scheduling delays.
+   */
   private static final long SLACK_MS = 60_000;
 
   /**
@@ -184,7 +187,11 @@ final class LegacyJiffiesConverter {
     return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;
   }
 
-  /** Returns whether a live update has arrived, which makes the converted times accurate to 2 s. */
+  /**
+   * Returns whether the legacy master has sent a timestamp as a live change rather than as part of
+   * its dump. Such a timestamp is fresh, so the conversion from jiffies to wall-clock time is then
+   * accurate to 2 s.
+   */
   boolean hasLiveSample() {
     return firstLiveMs >= 0;
   }

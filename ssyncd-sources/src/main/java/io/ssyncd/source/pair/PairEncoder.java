@@ -96,7 +96,8 @@ public final class PairEncoder {
   /**
    * Appends a frame that adds or updates an xt_recent entry.
    *
-   * @param jiffies 1 to {@value #MAX_STAMPS} timestamps, oldest first
+   * @param ttl the entry's IP TTL
+   * @param jiffies 1 to {@value #MAX_STAMPS} timestamps in kernel ticks, oldest first
    */
   public static void entry(RecentKey key, int ttl, long[] jiffies, ByteBuffer to) {
     int from = beginRecentFrame(LegacyFrameFormat.RECENT_UPDATE, key, to);

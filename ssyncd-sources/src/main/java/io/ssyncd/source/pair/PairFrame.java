@@ -50,7 +50,7 @@ public sealed interface PairFrame {
    * Type 4, action 1: an xt_recent entry was added or updated.
    *
    * @param key the table and IPv4 address
-   * @param ttl 0 to 255
+   * @param ttl the entry's IP TTL, 0 to 255
    * @param index the ring buffer position for the next timestamp; not always reliable
    * @param jiffies 1 to {@value LegacyFrameFormat#MAX_STAMPS} timestamps in the master's jiffies,
    *     in ring buffer order
@@ -90,7 +90,8 @@ public sealed interface PairFrame {
   record EntryGone(RecentKey key) implements PairFrame {}
 
   /**
-   * A correctly delimited frame with invalid contents.
+   * A frame that the decoder rejected because its contents are invalid, although it is correctly
+   * delimited.
    *
    * @param type the frame type
    * @param reason a short reason code for statistics, such as {@code empty-key}

@@ -231,7 +231,10 @@ final class RecentEntryImporter {
         && Math.abs(one.lastSeenMs() - other.lastSeenMs()) <= TOLERANCE_MS;
   }
 
-  /** Returns whether the legacy master has sent this entry and the entry is still tracked. */
+  /**
+   * Returns whether this importer still stores the raw jiffies timestamps that the legacy master
+   * sent for the xt_recent entry.
+   */
   boolean isTracked(RecentKey key) {
     return rawEntries.containsKey(key);
   }

@@ -97,6 +97,7 @@ public final class PollSchedule {
    * <p>A scan may be postponed by up to an eighth of its interval, so that several scans share one
    * wake-up. This does not apply to an early scan requested by {@link #hint}.
    *
+   * @param now the current time, in nanoseconds of the caller's clock
    * @param maxNanos the upper limit for the result
    */
   public long idle(Set<String> names, long now, long maxNanos) {
@@ -118,6 +119,8 @@ public final class PollSchedule {
   /**
    * Records a completed scan, with its CPU cost and whether it found changes, and schedules the
    * next scan.
+   *
+   * @param now the current time, in nanoseconds of the caller's clock
    */
   public void read(String table, long now, long costNanos, boolean changed) {
     TableScanState timing = tables.computeIfAbsent(table, name -> new TableScanState());
@@ -134,22 +137,32 @@ public final class PollSchedule {
     timing.due = now + scanIntervalNanos(timing);
   }
 
-  /** Schedules a retry after the configured interval for a table that could not be read. */
+  /**
+   * Schedules a retry after the configured interval for a table that could not be read.
+   *
+   * @param now the current time, in nanoseconds of the caller's clock
+   */
   public void skip(String table, long now) {
     tables.computeIfAbsent(table, name -> new TableScanState()).due = now + intervalNanos;
   }
 
-  /** Schedules a retry within 50 ms for a table that is currently being written. */
+  /**
+   * Schedules a retry within 50 ms for a table that is currently being written.
+   *
+   * @param now the current time, in nanoseconds of the caller's clock
+   */
   public void busy(String table, long now) {
     tables.computeIfAbsent(table, name -> new TableScanState()).due =
         now + Math.min(intervalNanos, BUSY_NANOS);
   }
 
   /**
-   * Requests early scans, because an event suggests that some table has changed. Each table that is
-   * cheap to scan ({@link #isCheap}) becomes due immediately, but no sooner than 10 ms after its
-   * last scan. Early scans have their own CPU budget, so the first request after an idle period
-   * always takes effect.
+   * Requests early scans of the tables, because an event suggests that one of them has changed.
+   * Each table that is cheap to scan ({@link #isCheap}) becomes due immediately, but no sooner than
+   * 10 ms after its last scan. Early scans have their own CPU budget, so the first request after an
+   * idle period always takes effect.
+   *
+   * @param now the current time, in nanoseconds of the caller's clock
    */
   public void hint(long now) {
     for (Map.Entry<String, TableScanState> each : tables.entrySet()) {
@@ -172,7 +185,10 @@ public final class PollSchedule {
     return timing != null && timing.scans > 0 && timing.scanCostNanos() <= CHEAP_NANOS;
   }
 
-  /** Returns the minimum time between early scans that keeps them within {@link #HINT_SHARE}. */
+  /**
+   * Returns the minimum interval between unscheduled scans, which an event triggers by suggesting
+   * that a table has changed. The interval limits those scans to {@link #HINT_SHARE} of one CPU.
+   */
   private long minEarlyScanIntervalNanos() {
     double all = 0;
     for (TableScanState each : tables.values()) {
@@ -254,7 +270,10 @@ public final class PollSchedule {
      */
     boolean hinted;
 
-    /** The earliest time at which an event may trigger another early scan of this table. */
+    /**
+     * The earliest time at which a change notification may again trigger a scan of this table ahead
+     * of its schedule.
+     */
     long nextHintAllowedNanos;
 
     void recordCost(long nanos) {

@@ -10,9 +10,10 @@ import java.util.Objects;
  * Remembers when this host assigned a backend to a client for which it had no local record.
  * Thread-safe.
  *
- * <p>The cluster may already have a replicated record for that client. A different local backend is
- * then an accident, and the replicated backend wins. The local backend wins only once the client
- * has kept using it for {@link #SETTLE_TIME}.
+ * <p>The time resolves a conflict if the cluster already has a replicated record with a different
+ * backend for that client. At first the replicated backend wins, because this host chose its
+ * backend without knowing that record. The local backend wins once the client has kept using it for
+ * {@link #SETTLE_TIME}.
  *
  * <p>If this class no longer remembers the assignment, the newer of the two records wins.
  */

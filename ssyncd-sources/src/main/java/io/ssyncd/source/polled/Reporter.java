@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes a poller's changes to the ingest queue until {@link #silence} is called. Deletions are
- * remembered until they are committed, because a queue overflow drops them and a later scan could
- * not detect them again.
+ * Submits the changes that a poller finds in kernel tables or maps to the replication (ingest)
+ * queue, until {@link #silence} stops it. Deletions are remembered until they are committed,
+ * because a queue overflow drops them and a later scan could not detect them again.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */
@@ -48,12 +48,18 @@ public final class Reporter {
     return intake.table();
   }
 
-  /** Returns whether the source is in standby mode, in which deletions are not reported. */
+  /**
+   * Returns whether the poller runs on a standby, where deletions from the kernel are not submitted
+   * for replication.
+   */
   public boolean isStandby() {
     return intake instanceof StandbyAdapter;
   }
 
-  /** Stops this reporter. No change reaches the ingest queue after this method returns. */
+  /**
+   * Stops this reporter from submitting changes for replication. No change reaches the ingest queue
+   * after this method returns.
+   */
   public synchronized void silence() {
     stopped = true;
   }
@@ -67,7 +73,8 @@ public final class Reporter {
   }
 
   /**
-   * Returns whether the ingest queue has overflowed and {@link #resume} has not been called since.
+   * Returns whether changes were dropped because the replication (ingest) queue overflowed, and
+   * {@link #resume} has not been called since.
    */
   public synchronized boolean isDropped() {
     return overflowed;
@@ -103,14 +110,17 @@ public final class Reporter {
     return submitMutationUnlessStopped(new Mutation.Delete(key));
   }
 
-  /** Returns whether the record's deletion was reported, but is not yet confirmed as committed. */
+  /**
+   * Returns whether the record's deletion was submitted for replication, but is not yet known to be
+   * committed in the Raft log.
+   */
   public synchronized boolean isDeleting(SessionKey key) {
     return deletions.contains(key);
   }
 
   /**
-   * Reports that a table was flushed on purpose. The flush supersedes the table's pending
-   * deletions.
+   * Submits the deletion of all of a table's records for replication, because the kernel table was
+   * flushed on purpose. The table's uncommitted deletions of single records are no longer tracked.
    */
   public synchronized void clear(Scope table) {
     deletions.removeIf(key -> key.scope().equals(table));
@@ -118,8 +128,8 @@ public final class Reporter {
   }
 
   /**
-   * Stops tracking each reported deletion that has been committed, which shows as the record's
-   * absence from the replicated state.
+   * Forgets each submitted deletion that the Raft log has committed, so that it is not submitted
+   * again. A deletion counts as committed once the record is absent from the replicated state.
    */
   public synchronized void confirm() {
     if (!deletions.isEmpty() && !stopped) {

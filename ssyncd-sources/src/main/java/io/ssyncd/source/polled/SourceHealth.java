@@ -58,7 +58,11 @@ public final class SourceHealth {
     return scans.get();
   }
 
-  /** Records whether the kernel tables are readable. */
+  /**
+   * Records whether the kernel tables are readable.
+   *
+   * @param now true if the tables are currently readable
+   */
   public void connected(boolean now) {
     connected = now;
   }
@@ -78,7 +82,12 @@ public final class SourceHealth {
     return warnings.computeIfAbsent(code, c -> new TreeMap<>()).put(subject, text) == null;
   }
 
-  /** Raises or clears the slow-scan warning of a table, according to its current scan interval. */
+  /**
+   * Raises a warning if the interval between scans of a table is too long, and clears the warning
+   * otherwise.
+   *
+   * @param nanos the table's current scan interval, in nanoseconds
+   */
   public void pause(String table, long nanos) {
     if (nanos <= slowNanos) {
       clear(WarningCatalogue.TABLE_SLOW.code(), table);
@@ -105,7 +114,10 @@ public final class SourceHealth {
     }
   }
 
-  /** Clears the warnings with the given code, except those for the given subjects. */
+  /**
+   * Clears the warnings with the given code, except those about the tables or maps named in {@code
+   * subjects}.
+   */
   public synchronized void retain(String code, Set<String> subjects) {
     SortedMap<String, String> bySubject = warnings.get(code);
     if (bySubject != null) {
@@ -122,8 +134,8 @@ public final class SourceHealth {
   }
 
   /**
-   * Returns the active warnings: at most {@value #MAX_WARNINGS_PER_CODE} per code, plus one that
-   * counts the rest.
+   * Returns the active warnings. For each warning code, at most {@value #MAX_WARNINGS_PER_CODE}
+   * tables or maps get their own warning. One further warning gives the number of remaining ones.
    */
   public synchronized List<Warning> warnings() {
     List<Warning> now = new ArrayList<>();

@@ -1,7 +1,8 @@
 package io.ssyncd.source.pound;
 
 /**
- * The policy for sessions that the local Pound already holds when this member becomes the leader.
+ * The policy that decides whether to replicate the sessions that the local Pound already holds when
+ * this member becomes the leader.
  */
 public enum Adopt {
   /**

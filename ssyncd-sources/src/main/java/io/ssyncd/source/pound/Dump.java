@@ -43,8 +43,8 @@ public record Dump(long generation, End end, Liveness liveness, long atNanos) {
   }
 
   /**
-   * Returns whether Pound was shown to send session events during this dump. Only then does a
-   * session's absence from the dump show that Pound no longer has the session.
+   * Returns whether a session's absence from this dump proves that Pound no longer has the session.
+   * That is the case only if Pound was shown to send session events during the dump.
    */
   public boolean proves() {
     return liveness == Liveness.LIVE;

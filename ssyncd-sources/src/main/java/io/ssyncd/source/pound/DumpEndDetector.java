@@ -45,8 +45,9 @@ final class DumpEndDetector {
     boolean isPeerClosed();
 
     /**
-     * Sends a frame that Pound ignores. Returns false without sending if another thread is
-     * currently sending.
+     * Sends the marker, a frame that Pound reads and ignores. Once Pound has read the marker, it
+     * has finished sending the dump. Returns false without sending if another thread is currently
+     * sending.
      */
     boolean trySendMarker() throws IOException;
   }
@@ -86,12 +87,13 @@ final class DumpEndDetector {
   private @Nullable Long requestReadNanos;
 
   /**
-   * Creates a detector for a dump that is about to be requested.
+   * Creates a detector for a session dump that is about to be requested from Pound.
    *
    * @param generation the dump's sequence number
-   * @param canary the test session that is written just before the request, or null
-   * @param quietNanos the idle time that ends the dump if the kernel does not report the send queue
-   *     size
+   * @param canary the key of the dummy session that ssyncd writes just before the request, to test
+   *     that Pound sends events; null if there is none
+   * @param quietNanos how long no data must arrive before the dump counts as complete; used only if
+   *     the kernel cannot tell whether Pound has read the request
    */
   DumpEndDetector(long generation, @Nullable HttpKey canary, long quietNanos, long nowNanos) {
     this.generation = generation;

@@ -35,14 +35,18 @@ final class EventStreamCheck {
     return consecutiveFailures;
   }
 
-  /** Resets the backoff after Pound was shown to send events. */
+  /**
+   * Records that Pound does send session events, so that earlier failed checks no longer delay the
+   * next check.
+   */
   synchronized void recordSuccess() {
     process = null;
     consecutiveFailures = 0;
   }
 
   /**
-   * Returns how long to wait before checking the process again, or zero if it may be checked now.
+   * Returns how long to wait before testing again whether the given Pound process sends session
+   * events, or zero if it may be tested now.
    */
   synchronized Duration timeUntilNextCheck(PeerProcess checkedProcess, long nowNanos) {
     boolean waits = checkedProcess.equals(process) && nextCheckNanos - nowNanos > 0;

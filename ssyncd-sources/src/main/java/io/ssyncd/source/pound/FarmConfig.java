@@ -126,6 +126,8 @@ public record FarmConfig(
      * Returns whether an address that Pound reported can belong to this backend. A host name
      * matches any IP address, because Pound's DNS result at startup is unknown and a failover must
      * not depend on DNS.
+     *
+     * @param announced the backend address that Pound reported
      */
     public boolean isAnnouncedAs(Bytes announced) {
       String text = announced.latin1();
@@ -181,8 +183,8 @@ public record FarmConfig(
   }
 
   /**
-   * Returns why a session must not be written to a Pound with this configuration. Such a write
-   * could crash Pound's worker or send a client to the wrong backend.
+   * Returns why a session must not be written to a Pound with this configuration, or empty if it
+   * may be written. Such a write could crash Pound's worker or send a client to the wrong backend.
    *
    * @param nowMs wall-clock milliseconds since 1970
    * @return empty if the session may be written

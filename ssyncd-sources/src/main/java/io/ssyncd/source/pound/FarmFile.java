@@ -224,9 +224,11 @@ public final class FarmFile {
   }
 
   /**
-   * Returns the configuration that the given Pound process loaded, or the reason why that
-   * configuration is unknown. Sessions can be written only if the configuration is known, because
-   * Pound reads pound.cfg only at startup and crashes on an invalid service number.
+   * Returns the pound.cfg contents that the given Pound process loaded, or the reason why they are
+   * unknown. Sessions can be written only if the configuration is known, because Pound reads
+   * pound.cfg only at startup and crashes on an invalid service number.
+   *
+   * @param peer the Pound process that listens on the session socket
    */
   public synchronized Description describing(Peer peer) {
     PoundFarm read = readBy(peer);
@@ -243,7 +245,11 @@ public final class FarmFile {
         null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, describeChangedFile(path.get(), peer));
   }
 
-  /** Returns the configuration that the given Pound process loaded, or null if unknown. */
+  /**
+   * Returns the configuration that the given Pound process loaded, or null if unknown.
+   *
+   * @param peer the Pound process that listens on the session socket
+   */
   public synchronized @Nullable PoundFarm readBy(Peer peer) {
     ConnectedPoundAndConfig last = connected;
     return last != null && last.peer().process().equals(peer.process())

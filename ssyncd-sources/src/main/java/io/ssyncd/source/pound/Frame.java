@@ -34,7 +34,7 @@ public sealed interface Frame {
    * @param backend the position of the session's backend
    */
   record Delete(HttpKey key, long backend) implements Frame {
-    /** Creates a deletion for a session on backend 0. */
+    /** Creates a Delete frame whose backend position is 0. */
     public Delete(HttpKey key) {
       this(key, 0);
     }

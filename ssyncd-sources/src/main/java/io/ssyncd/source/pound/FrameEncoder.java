@@ -45,8 +45,8 @@ public final class FrameEncoder {
   }
 
   /**
-   * Appends a frame that Pound reads and ignores. Once Pound has read this frame, it has also read
-   * all earlier frames.
+   * Appends a no-op frame, which Pound reads and ignores, to mark a position in the stream. Once
+   * Pound has read this frame, it has also read all earlier frames.
    */
   public static int marker(String farm, ByteBuffer to) {
     int from = writeHeader(PoundFrameFormat.ACTION_IGNORED, farm, to);

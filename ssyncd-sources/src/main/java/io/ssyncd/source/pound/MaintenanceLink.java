@@ -35,8 +35,8 @@ public final class MaintenanceLink {
   private volatile @Nullable AppliedOverrides applied;
 
   /**
-   * A Pound process, and the encoded list of services and backends that operators disabled or
-   * enabled, as last applied to or read from that process.
+   * The services and backends that operators have manually disabled or enabled (overrides), as last
+   * applied to or read from the given Pound process.
    */
   private record AppliedOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
@@ -82,6 +82,8 @@ public final class MaintenanceLink {
   /**
    * Remembers which services and backends operators have disabled or enabled in the leader's Pound,
    * and saves that encoded list to disk.
+   *
+   * @param now the current encoded list
    */
   public synchronized void learn(Bytes now) {
     if (Optional.of(now).equals(known())) {
@@ -169,7 +171,10 @@ public final class MaintenanceLink {
     return changed;
   }
 
-  /** Returns the changes that {@link #bringAbout} would make, without making them. */
+  /**
+   * Returns which of the local Pound's services and backends {@link #bringAbout} would disable or
+   * enable to match the leader's Pound, without changing them.
+   */
   public List<String> planned(PoundFarm farm) throws InterruptedException {
     Bytes encodedOverrides = known().orElse(null);
     if (encodedOverrides == null

@@ -198,8 +198,9 @@ public final class Mirror {
   }
 
   /**
-   * Applies {@code change} to the replication state of a stored session. That state records which
-   * version of the session was replicated or skipped. Does nothing if the session no longer exists.
+   * Applies {@code change} to the stored session with the given key, and stores the result. Callers
+   * use this method to record which version of the session was last replicated, or was deliberately
+   * not replicated. Does nothing if the session no longer exists.
    */
   synchronized void updateReplicationState(HttpKey key, Consumer<Mirrored> change) {
     Mirrored now = find(key);

@@ -99,8 +99,8 @@ public final class Mirrored {
   }
 
   /**
-   * Returns the version of the session that the leader found in Pound and chose not to replicate,
-   * or null.
+   * Returns the version of this session that Pound already held and that this member, as leader,
+   * chose not to replicate; see {@link Adopt}. Returns null if there is no such version.
    */
   @Nullable HttpSession versionSkippedByLeader() {
     return notAdopted;

@@ -25,10 +25,11 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   private static final AtomicLong UNKNOWN_PROCESS_COUNTER = new AtomicLong();
 
   /**
-   * Identifies the listening process from the socket's peer credentials.
+   * Identifies the Pound process at the other end of a Unix socket, from the socket's peer
+   * credentials.
    *
-   * @param path the socket file; its mtime serves as the start time of a process in another PID
-   *     namespace
+   * @param path the socket file. If Pound runs in another PID namespace, its start time is
+   *     unreadable, and the file's modification time is used instead.
    * @throws LinkException if the process runs as an untrusted user or has exited
    */
   static Peer identify(PoundSocket socket, Path path, PoundUserCheck owner) throws IOException {

@@ -85,9 +85,10 @@ public final class PoundConnection {
   }
 
   /**
-   * Returns whether ssyncd has received all of Pound's session events. Pound sends no events while
-   * it processes a session that ssyncd wrote. The result is therefore false after a write, until a
-   * later dump completes or {@link #nothingMissed} is called.
+   * Returns whether ssyncd has received all of Pound's session events, with none missed because of
+   * ssyncd's own writes. Pound sends no events while it processes a session that ssyncd wrote. The
+   * result is therefore false after a write, until a later dump completes or {@link #nothingMissed}
+   * is called.
    */
   public boolean isTelling() {
     return sendsBeforeLastDump == sends.get();
@@ -117,9 +118,12 @@ public final class PoundConnection {
   }
 
   /**
-   * Declares that ssyncd has missed no session events, although Pound sends none while it processes
-   * ssyncd's writes. Call this method only if Pound has processed all writes and no client changed
-   * a session meanwhile. {@link #isTelling} then returns true without a new session dump.
+   * Records that ssyncd has received all of Pound's session events, so that {@link #isTelling}
+   * returns true without a new session dump.
+   *
+   * <p>Normally ssyncd assumes that it missed events after writing sessions, because Pound sends no
+   * events while it processes a write. Call this method only if Pound has processed all writes and
+   * no client changed a session meanwhile.
    */
   public void nothingMissed() {
     sendsBeforeLastDump = sends.get();
@@ -268,8 +272,9 @@ public final class PoundConnection {
   }
 
   /**
-   * Writes a dummy session and then calls {@link #dump}. The result shows whether Pound sends
-   * session events.
+   * Requests a dump of Pound's sessions and waits until it is complete. First writes a dummy
+   * session to Pound, to test whether Pound still sends session events. The returned dump includes
+   * the result of that test.
    */
   public Dump dumpAndCheckEventDelivery() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
@@ -309,7 +314,7 @@ public final class PoundConnection {
   }
 
   /**
-   * Waits for any dump in progress to complete.
+   * Waits for any session dump in progress to complete, and returns the last completed dump.
    *
    * @return the last completed dump, or null if there is none
    * @throws IOException in the same cases as {@link #dump}

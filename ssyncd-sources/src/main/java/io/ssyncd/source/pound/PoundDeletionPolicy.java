@@ -8,9 +8,10 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when to replicate a session deletion that Pound reports. A normal expiry is replicated
- * immediately, and an early deletion is delayed. If a service loses all its sessions early, none is
- * deleted, because this balancer probably cannot reach the backends. Not thread-safe.
+ * Decides when to replicate a session deletion that Pound reports. The deletion of an expired
+ * session is replicated immediately. The deletion of an unexpired session is delayed. If a service
+ * loses all its unexpired sessions, those deletions are not replicated at all, because this
+ * balancer probably just cannot reach the backends. Not thread-safe.
  */
 final class PoundDeletionPolicy {
   /**
@@ -66,7 +67,9 @@ final class PoundDeletionPolicy {
   }
 
   /**
-   * Discards the pending deletions of the key's service if that service has lost all its sessions.
+   * Cancels the delayed session deletions of the key's service if Pound has deleted all of that
+   * service's sessions. Such a mass deletion probably means that this balancer cannot reach the
+   * backends, so the cluster keeps the sessions.
    */
   void discardIfServiceEmptied(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);

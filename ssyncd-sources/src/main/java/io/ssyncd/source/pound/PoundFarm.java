@@ -33,10 +33,14 @@ public final class PoundFarm {
   private final long shortestTtlMs;
 
   /**
-   * @param names the identifying strings of the services in listeners
-   * @param globalBackends the backends of sticky services outside any listener
+   * Creates a farm from the results of parsing its pound.cfg.
+   *
+   * @param names the identifying properties, such as name and port, of each service that belongs to
+   *     a listener
+   * @param globalBackends the backends of the sticky services that pound.cfg declares outside any
+   *     listener
    * @param sessionRelevantText the configuration lines that affect sessions
-   * @param lastChanged when the file or an included file last changed
+   * @param lastChanged when pound.cfg or an included file last changed
    */
   PoundFarm(
       FarmConfig config,
@@ -131,8 +135,10 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns the label (stable ID) of the listener at the given position, which is derived from its
-   * port.
+   * Returns the ID by which replicated sessions identify a listener. The ID is derived from the
+   * listener's port, so it survives reordering of pound.cfg.
+   *
+   * @param listener the listener's index in pound.cfg
    */
   long listenerStableId(int listener) {
     String name = config.listeners().get(listener).name();
@@ -198,8 +204,10 @@ public final class PoundFarm {
   }
 
   /**
-   * Converts a session from Pound's positional IDs to labels (stable IDs). Returns empty if its
-   * service or backend is unknown.
+   * Converts a session from pound.cfg positions to the stable IDs (labels) that replicated sessions
+   * use. Returns empty if its service or backend is unknown.
+   *
+   * @param reported the session as Pound reported it
    */
   public Optional<HttpSession> labelled(HttpSession reported) {
     FarmLabels.ServiceWithStableIds service =
@@ -221,6 +229,8 @@ public final class PoundFarm {
   /**
    * Converts a session key from pound.cfg positions to stable IDs (labels). Returns empty if
    * pound.cfg has no sticky service at the key's position.
+   *
+   * @param positions a key that identifies its listener and service by their positions in pound.cfg
    */
   public Optional<HttpKey> labelled(HttpKey positions) {
     return Optional.ofNullable(
@@ -246,7 +256,11 @@ public final class PoundFarm {
         || globalBackends.stream().anyMatch(global -> global.isAnnouncedAs(reported.address()));
   }
 
-  /** Returns whether the deleted session may belong to a service outside any listener. */
+  /**
+   * Returns whether the deleted session may belong to a global service, which pound.cfg declares
+   * outside any listener. Pound reports all such sessions as listener 0, service 0, backend 0, so
+   * they can be confused with sessions of the first ordinary service.
+   */
   boolean mayBelongToGlobalService(Frame.Delete deleted, @Nullable HttpSession known) {
     return !globalBackends.isEmpty()
         && isFirstServiceOfFirstListener(deleted.key())
@@ -259,7 +273,8 @@ public final class PoundFarm {
   }
 
   /**
-   * The result of mapping a replicated session to the local Pound's configuration.
+   * A replicated session converted to the listener, service and backend positions of the local
+   * pound.cfg, or the reason why it cannot be converted.
    *
    * @param session the session with pound.cfg positions, or null if it cannot be mapped
    * @param reason why the session cannot be mapped
@@ -313,11 +328,9 @@ public final class PoundFarm {
   }
 
   /**
-   * Returns whether a replicated session's key can stay as it is, or must be migrated to its
-   * service's current stable ID (label).
-   *
-   * @return true if the key has that current ID or matches no service; false if the key identifies
-   *     its service by an alternative stable ID or by its position in pound.cfg
+   * Returns whether a replicated session's key is up to date. A key is outdated if it identifies
+   * its service by the position in pound.cfg, or by an ID other than the one that ssyncd now
+   * derives from the service's definition. An ID that matches no service counts as up to date.
    */
   boolean hasCurrentStableServiceId(HttpKey key) {
     if (!key.isLabelled()) {

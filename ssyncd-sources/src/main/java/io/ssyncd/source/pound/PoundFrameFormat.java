@@ -15,13 +15,19 @@ final class PoundFrameFormat {
   static final int ACTION_UPDATE = 4;
   static final int ACTION_WRITE = 5;
 
-  /** The offset of the length field in a frame. */
+  /**
+   * The byte offset of a frame's 16-bit length field, which follows the magic number (2 bytes) and
+   * the type (1 byte).
+   */
   static final int LENGTH_OFFSET = 3;
 
-  /** The size of the header: magic number, type, length, action and the length of the farm name. */
+  /**
+   * The size of a frame's header: magic number (2 bytes), type (1), frame length (2), action (1)
+   * and length of the farm name (1).
+   */
   static final int HEADER_BYTES = 7;
 
-  /** The total size of the listener, service and backend IDs. */
+  /** The total size of a frame's listener, service and backend indexes, which take 4 bytes each. */
   static final int IDS_BYTES = 12;
 
   /** Pound sends a 32-bit last access time, valid until the year 2106, in a 64-bit field. */

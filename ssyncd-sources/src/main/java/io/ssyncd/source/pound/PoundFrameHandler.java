@@ -8,8 +8,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies Pound's frames to the local copy of its sessions ({@link Mirror}), and notifies the
- * listener. Confined to the socket reader thread, except for the counters and the dump generation.
+ * Applies the frames received from Pound to ssyncd's in-memory copy of Pound's sessions ({@link
+ * Mirror}), and notifies the {@link PoundLinkListener}. Only the socket reader thread may use this
+ * class, except for the counters and {@link #nextDumpSequenceNumber}.
  */
 final class PoundFrameHandler {
   private final Mirror mirror;

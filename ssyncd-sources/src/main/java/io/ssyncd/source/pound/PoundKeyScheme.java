@@ -30,7 +30,10 @@ sealed interface PoundKeyScheme {
    */
   @Nullable HttpSession findReplicated(TableView table, HttpKey positions);
 
-  /** Replicates sessions unchanged, with Pound's positional IDs. */
+  /**
+   * Replicates sessions as Pound reports them, with the listener, service and backend identified by
+   * their positions in pound.cfg.
+   */
   record PositionBasedKeyScheme() implements PoundKeyScheme {
     @Override
     public Optional<HttpKey> toReplicatedKey(HttpKey positions) {

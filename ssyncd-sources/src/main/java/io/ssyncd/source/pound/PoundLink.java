@@ -184,6 +184,8 @@ public final class PoundLink implements AutoCloseable {
   /**
    * Returns how long to wait before rechecking a Pound that sends no session events. Zero means
    * that a dump may be requested now.
+   *
+   * @param on the connection to that Pound
    */
   public Duration deafPause(PoundConnection on) {
     Dump last = on.lastDump();

@@ -12,9 +12,9 @@ import org.slf4j.LoggerFactory;
  * Detects a Pound that has died, hangs or sends no session events. Detection needs neither client
  * traffic nor a session dump. One thread calls {@link #checkReadiness} a few times per second.
  *
- * <p>A stopped process is visible in {@code /proc}. Other hangs are detected with a ping, which is
- * a frame that Pound reads and ignores. Pound logs a line for each frame, so pings are rare if the
- * process is visible in {@code /proc}.
+ * <p>A suspended process (SIGSTOP) is detected through {@code /proc}. Other hangs are detected with
+ * a ping, which is a frame that Pound reads and ignores. Each ping adds a line to Pound's log, so
+ * ssyncd pings frequently only if {@code /proc} does not show the process.
  */
 public final class PoundMonitor {
   private static final Duration PING_INTERVAL = Duration.ofSeconds(30);

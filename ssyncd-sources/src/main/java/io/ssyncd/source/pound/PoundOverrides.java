@@ -129,8 +129,9 @@ final class PoundOverrides {
   }
 
   /**
-   * Encodes the list of manually disabled or enabled listeners, services and backends, for member
-   * status messages and for storage on disk.
+   * Encodes the list of manually disabled or enabled listeners, services and backends, to send it
+   * to other members or store it on disk. Each entry has the listener, service and backend IDs (4
+   * bytes each), and one byte that is 1 for disabled or 0 for enabled.
    */
   Bytes encode() {
     ByteBuffer to = ByteBuffer.allocate(changes.size() * CHANGE_BYTES);

@@ -11,16 +11,17 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds session deletions from Pound until they are committed. A balancer that cannot reach its
- * backends deletes all their sessions, often just before a failover. The deletion of an unexpired
- * session is therefore delayed, and is discarded if the session reappears or its service loses all
- * sessions.
+ * Tracks the sessions that Pound has deleted until those deletions are committed to the Raft log.
+ * Not thread-safe.
  *
- * <p>A reported deletion stays here until it is committed, so that it can be reported again if it
- * was lost. Deletions beyond the capacity are only counted, and the leader expires those sessions
- * later.
+ * <p>A balancer that cannot reach its backends deletes all their sessions, often just before a
+ * failover. ssyncd therefore waits before it submits the deletion of an unexpired session for
+ * replication. The deletion is cancelled if, meanwhile, the session reappears or its service loses
+ * all sessions.
  *
- * <p>Not thread-safe.
+ * <p>A submitted deletion is tracked until it is committed, so that it can be submitted again if it
+ * was lost. When this collection is full, further deletions are only counted, and the leader
+ * expires those sessions later.
  */
 final class PoundPendingDeletions {
   private final int capacity;
@@ -44,7 +45,10 @@ final class PoundPendingDeletions {
     this.capacity = capacity;
   }
 
-  /** Returns the number of pending deletions, including those already reported to the cluster. */
+  /**
+   * Returns the number of session deletions that are not yet committed, whether or not they have
+   * been submitted for replication.
+   */
   int size() {
     return pending.size();
   }
@@ -104,13 +108,16 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Returns whether a deletion of the session is pending, even if already reported to the cluster.
+   * Returns whether the session has an uncommitted deletion, whether or not that deletion has been
+   * submitted for replication.
    */
   boolean contains(HttpKey key) {
     return pending.containsKey(key);
   }
 
-  /** Returns whether the session's pending deletion was reported to the cluster. */
+  /**
+   * Returns whether the session's uncommitted deletion has already been submitted for replication.
+   */
   boolean isDeletionSubmitted(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     return entry != null && entry.reported;
@@ -125,7 +132,10 @@ final class PoundPendingDeletions {
     }
   }
 
-  /** Returns the number of the service's deletions that are not yet reported to the cluster. */
+  /**
+   * Returns how many of the service's session deletions are still waiting to be submitted for
+   * replication.
+   */
   int unsubmittedDeletionCount(Mirror.ServiceId service) {
     return unreportedByService.getOrDefault(service, 0);
   }
@@ -177,7 +187,8 @@ final class PoundPendingDeletions {
   }
 
   /**
-   * Marks all reported deletions for resubmission, because the ingest queue may have dropped them.
+   * Marks all submitted but uncommitted session deletions to be submitted again, because the queue
+   * that feeds the Raft log may have dropped them.
    */
   void markAllForResubmission() {
     pending.forEach(
@@ -204,7 +215,10 @@ final class PoundPendingDeletions {
     return reportedKeys;
   }
 
-  /** Removes a reported deletion once the session is gone from the replicated state. */
+  /**
+   * Stops tracking a session deletion that was submitted for replication. Call this method once the
+   * session is gone from the replicated state.
+   */
   void markCommitted(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && entry.reported) {

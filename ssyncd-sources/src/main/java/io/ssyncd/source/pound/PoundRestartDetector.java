@@ -3,24 +3,27 @@ package io.ssyncd.source.pound;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the Pound process whose sessions may be replicated, which is the process to which ssyncd
- * wrote the replicated sessions. A restarted Pound lacks those sessions. Not thread-safe.
+ * Detects a restart of Pound, by remembering the Pound process to which ssyncd wrote the replicated
+ * sessions. A restarted Pound has lost those sessions, so its state must not be replicated. Not
+ * thread-safe.
  */
 final class PoundRestartDetector {
   private @Nullable PeerProcess bound;
   private @Nullable PeerProcess reportedAsReplacement;
 
   /**
-   * Selects the Pound process when this member starts to replicate its sessions.
+   * Remembers which Pound process is expected, so that any other process later counts as a restart.
+   * Called when this member starts to replicate Pound's sessions.
    *
-   * @param connectedProcess the currently connected process, or null
-   * @param lastWrittenProcess the process to which sessions were last written, or null
+   * @param connectedProcess the currently connected Pound process, or null
+   * @param lastWrittenProcess the Pound process to which ssyncd last wrote the replicated sessions,
+   *     or null
    */
   void selectProcessToReplicate(
       @Nullable PeerProcess connectedProcess, @Nullable PeerProcess lastWrittenProcess) {
-    // Normally, select the Pound process to which ssyncd wrote the replicated sessions. The
-    // exception is a connected process whose restart has already been reported. Select that process
-    // even if the write to it failed, so that its restart is not reported a second time.
+    // Normally, expect the Pound process to which ssyncd wrote the replicated sessions. If the
+    // connected process was already detected as a restarted Pound, expect that process instead.
+    // Otherwise, a failed write to that process would make the same restart be detected again.
     boolean alreadyReported =
         connectedProcess != null && connectedProcess.equals(reportedAsReplacement);
     bound = lastWrittenProcess == null || alreadyReported ? connectedProcess : lastWrittenProcess;

@@ -279,8 +279,9 @@ public final class PoundSource implements SessionSource {
     if (run == null || to == null) {
       return;
     }
-    // Update the service IDs in the keys of replicated sessions first. A newer local session that
-    // is published afterwards then overwrites the migrated record.
+    // Migrate the replicated sessions whose keys have an outdated service ID before publishing
+    // Pound's sessions. In this order, a newer session from Pound overwrites the migrated one, and
+    // not the reverse.
     migrateSessionKeys();
     TableView table = to.table();
     for (HttpKey key : link.mirror().keys()) {
@@ -314,8 +315,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Publishes delayed deletions that are due, and stops tracking those that have been committed.
-   * The worker thread must call this method a few times per second.
+   * Submits the delayed session deletions that are due for replication, and stops tracking those
+   * that have been committed. The worker thread must call this method a few times per second.
    */
   public void tick() {
     requestRewriteAfterClockStep();
@@ -372,9 +373,10 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Compares all of Pound's sessions with the replicated state again if the key format has changed.
-   * That happens when all members start to support stable service IDs, or when Pound's loaded
-   * configuration becomes known.
+   * Compares all of Pound's sessions with the replicated state again if the format of session keys
+   * has changed. Keys identify a service either by its position in pound.cfg, or by an ID that
+   * survives reordering of that file. ssyncd switches to IDs once all members support them and it
+   * knows which configuration Pound has loaded.
    */
   private void resyncIfKeySchemeChanged() {
     PoundKeyScheme now = selectKeyScheme();
@@ -466,8 +468,8 @@ public final class PoundSource implements SessionSource {
   }
 
   /**
-   * Returns whether this source publishes each change, which requires that it is started and has
-   * read Pound's sessions.
+   * Returns whether this source currently submits each of Pound's session changes for replication,
+   * which requires that it is started and has read Pound's sessions.
    */
   public boolean reporting() {
     synchronized (lock) {

@@ -20,8 +20,8 @@ final class PoundState {
   private static final int MAX_LINE_BYTES = 8 * 1024;
 
   /**
-   * poundctl prints names and addresses without escaping, so the patterns match only the
-   * surrounding text.
+   * Matches a listener line of poundctl's output, and captures the listener's index and status.
+   * Names and addresses are skipped with a wildcard, because poundctl prints them without escaping.
    */
   private static final Pattern LISTENER =
       Pattern.compile("<listener index=\"(\\d+)\" .* status=\"(\\w+)\">", Pattern.DOTALL);

@@ -11,7 +11,10 @@ import java.util.TreeSet;
  * to Pound's socket, so all other code sees only cluster time. Thread-safe.
  */
 public final class PoundTimestampConverter {
-  /** The maximum number of past clock offsets to remember. The smallest offset is evicted first. */
+  /**
+   * The maximum number of remembered past differences between this host's wall clock and the clock
+   * that the members share. The smallest difference is evicted first.
+   */
   private static final int MAX_PAST_OFFSETS = 8;
 
   /**
@@ -93,9 +96,9 @@ public final class PoundTimestampConverter {
   }
 
   /**
-   * Returns a copy of the session that looks as old as it does to Pound after the wall clock has
-   * stepped forward. The copy's last-access time is earlier by the size of the step. Returns the
-   * session unchanged if the step is too small to require rewriting the sessions; see {@link
+   * Returns a copy of the session whose last-access time is earlier by the amount that the wall
+   * clock has stepped forward. The copy thus has the age that Pound, which uses the wall clock, now
+   * computes for the session. Returns the session unchanged if the step is small; see {@link
    * #needsSessionRewriteAfterClockStep}.
    */
   public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {

@@ -19,10 +19,9 @@ final class PoundVerificationDumpSchedule {
   private static final int MAX_SESSIONS_FOR_READ_BACK = 20_000;
 
   /**
-   * Determines when a standby verifies its writes by requesting a session dump from Pound. A
-   * routine dump requires that Pound's total number of sessions is at most about this many times
-   * the number written since the last dump. The dump then costs Pound far less time than the writes
-   * did.
+   * A standby checks the sessions that it wrote to Pound by requesting a dump of all sessions. It
+   * does so routinely only if Pound holds at most about this many times as many sessions as were
+   * written since the last dump. The dump then costs Pound far less time than the writes did.
    */
   private static final int MAX_TOTAL_TO_SENT_RATIO = 4;
 
@@ -33,8 +32,9 @@ final class PoundVerificationDumpSchedule {
   private static final int SMALL_FARM_SESSIONS = 1_000;
 
   /**
-   * The minimum time between dumps of a farm with more than {@link #SMALL_FARM_SESSIONS} sessions.
-   * More frequent dumps of a fast-growing farm would make the writes fall behind.
+   * The minimum time between session dumps if Pound holds more than {@link #SMALL_FARM_SESSIONS}
+   * sessions. With more frequent dumps, a standby could not write new sessions to its Pound as fast
+   * as they arrive.
    */
   private static final Duration MIN_SPACING = Duration.ofSeconds(10);
 
@@ -70,10 +70,12 @@ final class PoundVerificationDumpSchedule {
   }
 
   /**
-   * Returns whether to dump now.
+   * Returns whether a standby should now request a dump of Pound's sessions, to verify the sessions
+   * that it wrote to Pound.
    *
    * @param sessionsInPound the number of sessions that Pound has reported
-   * @param sessionsSentSinceLastDump the number of sessions that were sent since the last dump
+   * @param sessionsSentSinceLastDump the number of sessions that ssyncd has written to Pound since
+   *     the last dump
    */
   synchronized boolean isDumpDue(
       int sessionsInPound, int sessionsSentSinceLastDump, long nowNanos) {

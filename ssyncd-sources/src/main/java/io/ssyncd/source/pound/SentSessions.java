@@ -70,8 +70,8 @@ public final class SentSessions {
   }
 
   /**
-   * Returns whether the size limit is reached. No further sessions can then be recorded until a
-   * dump has confirmed the existing ones.
+   * Returns whether this set of sessions written to Pound has reached its size limit. No more can
+   * then be added until a session dump from Pound confirms, and so removes, the existing ones.
    */
   boolean isFull() {
     return size() >= sessions.bound();

@@ -95,11 +95,12 @@ final class SessionChangePublisher {
   }
 
   /**
-   * Starts publishing Pound's session changes with the given key format. Call this method before
-   * comparing all of Pound's sessions with the replicated state.
+   * Starts submitting Pound's session changes for replication. Call this method before comparing
+   * all of Pound's sessions with the replicated state.
    *
-   * @return the ID of this publishing run, which stays valid until the next {@link #reset}; null if
-   *     the current state does not allow publishing
+   * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
+   * @return a token with which the caller can later check that {@link #reset} has not been called;
+   *     null if replication is stopped, the ingest queue is full or Pound was restarted
    */
   @Nullable Long startPublishing(PoundKeyScheme newKeyScheme) {
     if (state != State.WAITING && state != State.REPORTING) {

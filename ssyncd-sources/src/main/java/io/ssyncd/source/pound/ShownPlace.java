@@ -50,6 +50,8 @@ public final class ShownPlace {
   /**
    * Returns the command output fields that identify a Pound service.
    *
+   * @param listener the listener's index or ID
+   * @param service the service's index or ID
    * @param port the listener's port, or null if it is unknown
    * @param name the service's name; an empty name is output as null
    * @param here whether this host's Pound has the service

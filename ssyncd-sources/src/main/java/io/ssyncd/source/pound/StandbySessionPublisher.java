@@ -6,15 +6,15 @@ import io.ssyncd.source.polled.RecentlyCreatedRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes the session changes that clients cause in a standby's Pound. Sessions that ssyncd
- * itself wrote to Pound are not published.
+ * Submits for replication the sessions that clients create or use on a standby's Pound. Sessions
+ * that ssyncd itself wrote to Pound are not submitted.
  *
- * <p>Every live event from Pound is a client's change, because Pound sends no events for ssyncd's
- * writes.
+ * <p>Every session event from Pound is caused by a client request, because Pound sends no events
+ * for ssyncd's writes.
  *
- * <p>Pound can lose a client's event while ssyncd is writing. To find such changes, this class also
- * inspects dumps of all sessions. A dumped session is published if it differs both from the version
- * that Pound last reported and from the version that ssyncd wrote.
+ * <p>While ssyncd is writing, Pound may omit the events for client requests too. This class
+ * therefore also inspects dumps of all sessions. A dumped session is submitted if it differs both
+ * from the version that Pound last reported and from the version that ssyncd wrote.
  *
  * <p>Guarded by the lock of {@link PoundSource}.
  */

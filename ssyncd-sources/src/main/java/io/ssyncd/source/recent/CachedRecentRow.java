@@ -37,7 +37,8 @@ final class CachedRecentRow {
 
   /**
    * Whether the kernel stamped this row with the time at which ssyncd wrote it, instead of the time
-   * of the client's last packet. The kernel then keeps matching the row for too long.
+   * of the client's last packet. If so, iptables rules keep matching the client after its entry
+   * should have expired.
    */
   private boolean hasWriteTimestamp;
 
@@ -66,9 +67,8 @@ final class CachedRecentRow {
   }
 
   /**
-   * Stops ssyncd from expiring this row itself. Before this call, ssyncd may remove a row that it
-   * wrote as soon as the original replicated entry expires. Afterwards, only the row's timestamp in
-   * the kernel counts.
+   * Lets this row expire by its timestamp in the kernel. Until this call, ssyncd may remove the row
+   * earlier, when the replicated entry from which it wrote the row expires.
    */
   void useKernelTimestampForExpiry() {
     hasWriteTimestamp = false;

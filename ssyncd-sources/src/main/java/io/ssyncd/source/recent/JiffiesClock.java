@@ -206,7 +206,8 @@ public final class JiffiesClock {
     OptionalLong sinceBoot = TickLength.estimateFromUptime(first, width);
     long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
     Calibration result = new Calibration(reader, tick, first);
-    // Spread the readings over two ticks, so that some fall just after the start of a tick.
+    // Spread the readings of the jiffies counter over two ticks, so that some fall just after the
+    // counter is incremented. Those readings give the most precise calibration.
     long pause = Math.max(0, 2 * tick / READINGS - 200_000);
     JiffiesReader.Reading last = first;
     long lastReadStartNanos = first.nanos();

@@ -1,8 +1,8 @@
 package io.ssyncd.source.recent;
 
 /**
- * An instant expressed both in jiffies and in wall-clock time, used to convert between the two. A
- * jiffies timestamp is taken to mean the middle of its tick. Immutable.
+ * An instant expressed both in jiffies (kernel ticks) and in wall-clock time, used to convert
+ * between the two. A jiffies timestamp is taken to mean the middle of its tick. Immutable.
  *
  * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
  */

@@ -111,8 +111,9 @@ public final class KernelTable {
   }
 
   /**
-   * Records that this member, as leader, has written the replicated entries to the kernel table.
-   * From now on, rows that disappear from the table are also deleted from the replicated state.
+   * Marks the kernel table as authoritative, because this member, as leader, has written the
+   * replicated entries to it. From now on, rows that disappear from the table are also deleted from
+   * the replicated state.
    *
    * @param now a check that passes only while this member remains the leader; once it fails,
    *     missing rows are no longer treated as deletions
@@ -157,9 +158,9 @@ public final class KernelTable {
   }
 
   /**
-   * Records that ssyncd wrote {@code entry} to a kernel that cannot restore the entry's original
-   * timestamps. The kernel stamps the row with the current time instead, so iptables rules keep
-   * matching the row after the entry should have expired.
+   * Records that ssyncd wrote {@code entry} to a kernel that stamps the row with the current time,
+   * because it cannot restore the original timestamps. As a result, iptables rules keep matching
+   * the row after the entry should have expired.
    *
    * @param row the row as written, without timestamps that packets may have added since
    */
@@ -170,12 +171,12 @@ public final class KernelTable {
   }
 
   /**
-   * Returns the restored entries that look too recent to the kernel, because it stamped their rows
-   * with the time at which ssyncd wrote them. Entries whose rows a packet has since refreshed are
-   * omitted.
+   * Returns the replicated entries that ssyncd wrote to the kernel and that would expire too late
+   * there. The kernel gave their rows the time of the write instead of the time of the client's
+   * last packet. Entries whose rows a packet has since refreshed are omitted.
    *
-   * @param untilMs only entries whose original last-seen time is at or before this wall-clock time,
-   *     in milliseconds, are returned
+   * @param untilMs a wall-clock time in milliseconds; entries whose client was last seen after this
+   *     time are omitted
    */
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
@@ -189,8 +190,10 @@ public final class KernelTable {
   }
 
   /**
-   * Updates the cache with a newer version of a replicated entry that ssyncd has already written to
-   * the kernel. Nothing is written to the kernel.
+   * Associates the cached row of an entry that ssyncd has already written to the kernel with a
+   * newer replicated version of that entry. Nothing is written to the kernel.
+   *
+   * @param entry the newer version
    */
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
@@ -200,8 +203,8 @@ public final class KernelTable {
   }
 
   /**
-   * Stops ssyncd from expiring this address's row itself. Called when a client packet has refreshed
-   * the row, or the row is gone.
+   * Cancels ssyncd's own expiry of the row that it restored for this address. Called when a client
+   * packet has refreshed the row, or the row is gone.
    *
    * <p>A row that ssyncd restored can look newer to the kernel than it is, because it carries the
    * time of the write. Until this call, ssyncd therefore removes the row when the original

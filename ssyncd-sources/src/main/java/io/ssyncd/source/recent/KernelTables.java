@@ -93,11 +93,14 @@ public final class KernelTables {
   }
 
   /**
-   * Returns the current wall-clock time minus the given lifetime, in milliseconds. An entry that
-   * was last seen at or before that cutoff has expired.
+   * Returns the expiry cutoff for entries with the given lifetime: the current wall-clock time
+   * minus that lifetime, in milliseconds. An entry that was last seen at or before that cutoff has
+   * expired.
    *
    * <p>If the clock was set forward within the last lifetime, entries appear older than they are.
    * This method then returns {@link Long#MIN_VALUE}, so that no entry expires.
+   *
+   * @param life the lifetime of an entry
    */
   public long overUntil(Duration life) {
     long now = wall.millis();
@@ -117,6 +120,8 @@ public final class KernelTables {
   /**
    * Sets the predicate that identifies the xt_recent tables that need not exist on this host,
    * because the host stores their entries in another form, such as nftables maps.
+   *
+   * @param what returns true for a table whose entries are stored in another form
    */
   public void takenInElsewhere(Predicate<Scope> what) {
     storedElsewhere = what;
@@ -149,12 +154,12 @@ public final class KernelTables {
     return tables.computeIfAbsent(name, KernelTable::new);
   }
 
-  /** Returns a copy of the list of all cached tables. */
+  /** Returns the row caches of all xt_recent tables that have one, as a copy of the list. */
   public List<KernelTable> known() {
     return List.copyOf(tables.values());
   }
 
-  /** Closes the /proc file handles of all tables. */
+  /** Closes the /proc file handles that are used to detect the re-creation of each kernel table. */
   public void letGo() {
     for (KernelTable table : known()) {
       table.lock().lock();

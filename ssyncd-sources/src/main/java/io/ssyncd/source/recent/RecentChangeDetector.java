@@ -125,9 +125,9 @@ final class RecentChangeDetector {
 
   private boolean reconcileMissingRowsAtFirstScan(List<CachedRecentRow> absent) {
     if (table.isTruth()) {
-      // Reset each row's count of scans that missed it, because a deletion is published only when
-      // that count reaches its threshold. The deletion must be published again, since an attempt
-      // before polling restarted may never have been committed.
+      // Restart each missing row's count of consecutive scans without it, so that its deletion is
+      // published again when the count reaches the threshold. A deletion that was published before
+      // polling restarted may never have been committed.
       absent.forEach(gone -> gone.missedScans = 0);
       return publishMissingRowDeletions(absent);
     }

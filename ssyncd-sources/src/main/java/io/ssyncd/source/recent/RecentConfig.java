@@ -75,7 +75,11 @@ public record RecentConfig(
         procDir, tables, time, policies, scratchTable, timerList, moduleDir, conntrack);
   }
 
-  /** Returns a copy with the given per-table policies. */
+  /**
+   * Returns a copy with the given per-table policies.
+   *
+   * @param known the policies; the first one whose glob matches a table applies
+   */
   public RecentConfig withPolicies(List<TablePolicy> known) {
     return new RecentConfig(
         procDir, tables, interval, known, scratchTable, timerList, moduleDir, conntrack);

@@ -54,7 +54,8 @@ public interface TableFiles {
   }
 
   /**
-   * A handle on one instance of a kernel table, used to detect its destruction. Not thread-safe.
+   * A handle that detects whether an xt_recent table has been destroyed since the handle was
+   * opened. Not thread-safe.
    */
   @FunctionalInterface
   interface Sight extends Closeable {
@@ -68,7 +69,7 @@ public interface TableFiles {
     default void close() throws IOException {}
   }
 
-  /** Receives a table's text in chunks. */
+  /** A callback that receives the text of an xt_recent table in chunks. */
   @FunctionalInterface
   interface Piece {
     /** Processes one chunk. The array is reused after the call returns. */

@@ -27,7 +27,10 @@ public record TablePolicy(String tables, Optional<Duration> persistence, Hits hi
     }
   }
 
-  /** How many hits are written per entry on a kernel that cannot restore timestamps. */
+  /**
+   * Specifies how many hits (packet timestamps) are written per xt_recent entry on a kernel that
+   * cannot restore the original timestamps.
+   */
   public enum Hits {
     /**
      * Restores each xt_recent entry with only one packet timestamp (hit). This is the safe choice

@@ -23,10 +23,10 @@ final class TickLength {
   private static final double WRAP_SECONDS = 300;
 
   /**
-   * The minimum distance, in seconds, from the moment when the jiffies counter passes 2^32 (five
-   * minutes after boot) for estimating the tick length from the uptime. The estimate divides the
-   * ticks since that moment by the seconds since that moment. The seconds can be 0.25 off, which
-   * distorts the result if the distance is small.
+   * The tick length is not estimated from the uptime within this many seconds of the moment when
+   * the jiffies counter passes 2^32, five minutes after boot. The estimate divides the ticks since
+   * that moment by the seconds since that moment. The divisor can be wrong by 0.25 s, so it must
+   * not be small.
    */
   private static final double NEAR_WRAP_SECONDS = 30;
 

@@ -40,7 +40,10 @@ enum HandoverMethod {
     };
   }
 
-  /** Returns the former leader to service. */
+  /**
+   * Undoes the handover's effect on the former leader, by restarting its daemon, booting it or
+   * ending its maintenance mode, as needed.
+   */
   void returnFormerLeaderToService(Balancer leader) throws IOException, InterruptedException {
     switch (this) {
       case DRAIN -> leader.daemon().restart();

@@ -91,8 +91,8 @@ final class MishapFarms {
   }
 
   /**
-   * Returns the nftables rules of the distribution's example farm, adapted to the test's addresses
-   * and port.
+   * Returns the nftables rules from {@code deploy/examples/nftables-farm.nft}, with the test's VIP,
+   * backend addresses and port.
    */
   static String nftRules(Distribution distribution) throws IOException {
     return Files.readString(distribution.home().resolve("deploy/examples/nftables-farm.nft"))

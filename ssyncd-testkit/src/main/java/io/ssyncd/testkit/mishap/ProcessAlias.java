@@ -21,7 +21,10 @@ final class ProcessAlias {
   private static final long POLL_MILLIS = 10;
   private static final AtomicInteger NUMBERS = new AtomicInteger();
 
-  /** The name of the alias process. The kernel limits a process name to 15 characters. */
+  /**
+   * The unique name of the idle process that keepalived tracks in place of the ssyncd daemon. The
+   * kernel limits a process name to 15 characters.
+   */
   private final String name = "d" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
 
   private final Path program;
@@ -37,8 +40,9 @@ final class ProcessAlias {
   }
 
   /**
-   * Starts a background thread that waits until the daemon has set its process name to {@code
-   * ssyncd}. The thread then runs the idle process that keepalived tracks, until the daemon exits.
+   * Runs an idle, uniquely named process for as long as the daemon runs, so that keepalived can
+   * track that process in place of the daemon. A background thread starts the process once the
+   * daemon has set its own process name to {@code ssyncd}.
    */
   void startTracking(ProcessHandle daemon) {
     Thread thread = new Thread(() -> runAliasUntilExit(daemon), "alias-" + name);

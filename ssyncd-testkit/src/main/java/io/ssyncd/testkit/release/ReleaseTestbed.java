@@ -226,7 +226,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Transfers leadership to the member, and waits until the member replicates its local changes.
+   * Transfers leadership to the member, and waits until the member has started to replicate the
+   * changes in its own Pound and kernel tables.
    */
   void transferLeadershipTo(DaemonMember member) {
     cluster().awaitLeader();
@@ -279,7 +280,7 @@ public final class ReleaseTestbed implements AutoCloseable {
         .assertSuccess();
   }
 
-  /** Waits until the dataset is live and writable on the member. */
+  /** Waits until the member reports that it serves the writable copy of the replicated dataset. */
   public void awaitDatasetWritable(DaemonMember member) {
     cluster()
         .awaitThat(

@@ -13,15 +13,14 @@ import io.ssyncd.session.SessionRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts records and their keys to JSON. Services and backends are named as in the local proxy's
- * configuration where possible.
+ * Converts replicated records and their keys to JSON. Services and backends are named as in this
+ * host's pound.cfg where possible.
  *
- * <p>This class does not hide secret session keys, so output to a client must go through {@link
- * SecretRedactor}. The JSON field {@code name} holds an alias that is safe to show in place of a
- * secret key.
+ * <p>This class does not hide secret session keys, such as passwords, so output to a control socket
+ * client must go through {@link SecretRedactor}. The JSON field {@code name} holds an alias that is
+ * safe to show in place of a secret key.
  *
- * @param localView looks up a replicated record's service and backend in the local proxy's
- *     configuration
+ * @param localView looks up a replicated record's service and backend in this host's pound.cfg
  */
 public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords localView) {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
@@ -77,8 +76,8 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
   }
 
   /**
-   * Returns the listener and service fields as stored in the replicated state. Records with equal
-   * fields belong to the same service.
+   * Returns the JSON fields that identify the record's Pound listener and service. The values come
+   * from the replicated key, without a lookup in this host's pound.cfg.
    */
   public Fields serviceFieldsFromReplicatedState(SessionKey key) {
     EndpointFactory kind = kinds.endpointFactoryFor(key.kind());
@@ -95,7 +94,10 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
     return localFields.isEmpty() ? backendFieldsFromReplicatedState(record) : localFields;
   }
 
-  /** Returns the backend fields as stored in the replicated state. */
+  /**
+   * Returns the JSON fields that identify the record's backend. The values come from the replicated
+   * record, without a lookup in this host's pound.cfg.
+   */
   public Fields backendFieldsFromReplicatedState(SessionRecord record) {
     EndpointFactory kind = kinds.endpointFactoryFor(record.key().kind());
     return kind == null ? Fields.NONE : kind.targetOf(record);

@@ -152,9 +152,9 @@ public final class SecretRedactor {
    * @param searchTextEqualsKey whether the search text equals the session key
    */
   public boolean isMatchVisibleToClient(SessionKey key, boolean searchTextEqualsKey) {
-    // The response has a flag that tells the client that secret keys were excluded from the search.
-    // Set the flag whether or not the secret key equals the search text. If only a match set the
-    // flag, an unauthorized client could use it to confirm a guessed key.
+    // If the client may not see this key, set "skipped", which makes the response say that secret
+    // keys were not searched. Do so even if the key does not match the search text. Otherwise that
+    // notice would reveal that the client had guessed a secret key correctly.
     if ((searchTextEqualsKey || !skipped) && isForbiddenToClient(key)) {
       skipped = true;
       return false;

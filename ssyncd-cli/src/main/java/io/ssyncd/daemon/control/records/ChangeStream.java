@@ -125,7 +125,8 @@ final class ChangeStream implements TableListener {
   }
 
   /**
-   * Sends changes until the client disconnects, falls too far behind or is evicted.
+   * Sends changes to the {@code ssyncdctl watch} client until the client disconnects or falls too
+   * far behind, or until the daemon needs the connection slot for a newer client.
    *
    * @param index the index of the last log entry applied before the stream starts
    * @throws IOException if the client has disconnected

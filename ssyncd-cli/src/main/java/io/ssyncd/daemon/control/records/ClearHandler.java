@@ -16,9 +16,9 @@ import java.io.IOException;
 import java.util.SortedMap;
 
 /**
- * Handles the {@code clear} request, which deletes replicated records. The request may also remove
- * records from this host's own tables. The response field {@code emptied} counts those local
- * removals.
+ * Handles the {@code clear} request, which deletes replicated records. For xt_recent tables and
+ * nftables maps, the request may also remove entries from this host's kernel. The response field
+ * {@code emptied} gives the number of entries removed from each kernel table or map.
  */
 public final class ClearHandler implements ControlHandler {
   private final SyncNode node;

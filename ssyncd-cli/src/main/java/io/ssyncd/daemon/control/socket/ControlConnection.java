@@ -116,22 +116,25 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     evictionCallback = onEviction;
   }
 
-  /** Returns whether this connection can be evicted to admit a newer client. */
+  /**
+   * Returns whether this connection carries an endless response, such as {@code ssyncdctl watch},
+   * that the daemon may end to make room for a newer client.
+   */
   boolean isEvictable() {
     return evictionCallback != null && !evicted;
   }
 
   /**
-   * Returns whether this connection was evicted. An evicted connection stays open only until its
-   * client has been notified.
+   * Returns whether the daemon has ended this connection's response to make room for a newer
+   * client. Such a connection stays open only until its own client has been notified.
    */
   boolean isEvicted() {
     return evicted;
   }
 
   /**
-   * Stops the response to free a connection slot. The response must have been marked with {@link
-   * #markAsEvictableStream}.
+   * Ends this connection's streamed response to make room for a newer client. The response must
+   * have been marked with {@link #markAsEvictableStream}.
    */
   void evict() {
     evicted = true;

@@ -65,8 +65,8 @@ public final class ControlSocket implements AutoCloseable {
   private static final Duration ACCEPT_PAUSE = Duration.ofSeconds(1);
 
   /**
-   * The file mode of the additional sockets for the groups in {@code control.viewers} and {@code
-   * control.secrets}.
+   * The file mode of the two additional control sockets. These serve the Unix groups that the
+   * settings {@code control.viewers} and {@code control.secrets} name.
    */
   static final Set<PosixFilePermission> GROUP_ACCESS_MODE =
       PosixFilePermissions.fromString("rw-rw----");

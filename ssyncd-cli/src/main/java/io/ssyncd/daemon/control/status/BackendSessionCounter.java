@@ -90,7 +90,9 @@ final class BackendSessionCounter {
       for (SessionRecord record : table.records(scope)) {
         Fields target = json.backendFieldsFromReplicatedState(record);
         if (target.isEmpty()) {
-          break; // Records of this kind have no backend, so skip the whole table.
+          // An empty result means that this type of record, such as an xt_recent entry, has no
+          // backend. Skip the remaining records of the table too.
+          break;
         }
         counts.computeIfAbsent(
                 new BackendKey(scope, json.serviceFieldsFromReplicatedState(record.key()), target),

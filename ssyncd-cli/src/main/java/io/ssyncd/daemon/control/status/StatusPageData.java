@@ -43,7 +43,7 @@ public final class StatusPageData {
    */
   static final int MAX_SCOPES = 200;
 
-  /** The map key of the status page's chart series that shows the total number of records. */
+  /** Identifies the chart series on the status page that shows the total number of records. */
   private static final List<String> TOTAL = List.of("total");
 
   /** The health labels, indexed by the exit code of {@code ssyncdctl status}. */

@@ -8,7 +8,10 @@ import org.jspecify.annotations.Nullable;
  * System#nanoTime} values. Not thread-safe.
  */
 public final class ProbeHistory {
-  /** One direction of a link counts as working for this long after a successful probe. */
+  /**
+   * After a successful probe from one member to another, that direction of the network link counts
+   * as working for this long.
+   */
   private static final long RECENT_NANOS = Duration.ofMillis(1500).toNanos();
 
   /**

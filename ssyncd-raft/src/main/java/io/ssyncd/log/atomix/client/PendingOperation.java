@@ -8,8 +8,8 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A Raft command that is queued or in flight in {@link ProposalPipeline}. Only the proposal thread
- * accesses the mutable fields.
+ * A Raft command that is queued or in flight in {@link ProposalPipeline}. Only that pipeline's
+ * thread accesses the mutable fields.
  */
 public final class PendingOperation {
   final OperationId operationId;

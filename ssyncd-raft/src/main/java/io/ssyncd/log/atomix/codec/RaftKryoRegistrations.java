@@ -173,7 +173,10 @@ public final class RaftKryoRegistrations {
           .register(Configuration.class)
           .build("RaftProtocol");
 
-  /** The types in log segments and in the membership file. */
+  /**
+   * The classes that Kryo may serialise in Raft log segments and in the file that stores the Raft
+   * configuration.
+   */
   public static final Namespace STORAGE =
       basicTypesBuilder()
           .nextId(FIRST_STORAGE_TYPE_ID)

@@ -27,7 +27,10 @@ import org.slf4j.LoggerFactory;
 public final class LivenessWatchdog {
   private static final Logger log = LoggerFactory.getLogger(LivenessWatchdog.class);
 
-  /** The number of consecutive failures at which Atomix starts to back off from a member. */
+  /**
+   * After this many consecutive failed requests to a member, Atomix starts to send requests to that
+   * member less often.
+   */
   private static final int BACK_OFF_FAILURES = 5;
 
   private static final int ELECTION_TIMEOUTS_BEFORE_PRE_VOTE = 6;

@@ -6,8 +6,9 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * The first message on a connection, sent by the connecting member. The big-endian encoding is
- * {@code length(2) magic(4) version(1) cluster(1+n) from(1+n) to(1+n)}, with names in UTF-8. With a
- * shared key, the format of {@link KeyExchange} is used instead.
+ * {@code length(2) magic(4) version(1) cluster(1+n) from(1+n) to(1+n)}. The numbers are sizes in
+ * bytes, and 1+n means a length byte followed by n bytes of UTF-8. With a shared key, the format of
+ * {@link KeyExchange} is used instead.
  *
  * @param cluster the sender's cluster name
  * @param from the sender's member name

@@ -5,7 +5,8 @@ import io.netty.buffer.ByteBufAllocator;
 
 /**
  * The response to a {@link HandshakeRequest}, encoded as {@code length(2) magic(4) version(1)
- * code(1) text(1+n)}.
+ * code(1) text(1+n)}. The numbers are sizes in bytes, and 1+n means a length byte followed by n
+ * bytes.
  *
  * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
  *     requester's cluster no longer exists

@@ -74,9 +74,10 @@ final class InboundConnectionLimiter {
           connectionsInSameStage.stream()
               .filter(one -> highestCount.equals(byAddress.get(remoteAddressText(one))))
               .toList();
-      // Among connections that have sent nothing, evict the oldest, because a real member sends
-      // data immediately. Among connections in the handshake, evict a random one, because a real
-      // member may have a slow handshake.
+      // Choose the connection to close so that a flood is unlikely to hit a real member. A real
+      // member sends data immediately, so the oldest of the silent connections is closed. A real
+      // member's handshake can be slow, so its connection may be the oldest one in the handshake.
+      // In that stage, a random connection is therefore closed.
       int victimIndex =
           connectionsInSameStage == silent
               ? 0

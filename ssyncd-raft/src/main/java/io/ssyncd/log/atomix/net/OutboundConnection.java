@@ -43,7 +43,10 @@ final class OutboundConnection {
    */
   private static final long RENEWAL_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-  /** How long a replaced connection stays open to receive outstanding responses. */
+  /**
+   * After a certificate renewal, a new connection replaces the old one. The old connection stays
+   * open for this long to receive outstanding responses.
+   */
   private static final long DRAIN_MILLIS = 5000;
 
   /**
@@ -285,7 +288,10 @@ final class OutboundConnection {
     pending.all().forEach(request -> write(newChannel, request));
   }
 
-  /** Closes a replaced connection after a delay, so that outstanding responses can still arrive. */
+  /**
+   * Closes the old connection some time after a new one has replaced it, so that outstanding
+   * responses can still arrive.
+   */
   private static void closeAfterDrain(Channel previousChannel) {
     var unused =
         previousChannel

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Rejects incoming connections that cannot prove possession of the shared key, see {@link
- * KeyExchange}. After a successful proof, it passes a plain handshake to the next handler and
- * removes itself from the pipeline.
+ * KeyExchange}. After a successful proof, this handler passes an ordinary {@link HandshakeRequest}
+ * to the next Netty handler, and removes itself from the pipeline.
  */
 final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
   private final SharedKey key;

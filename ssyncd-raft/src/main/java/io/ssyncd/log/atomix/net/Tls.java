@@ -95,8 +95,9 @@ public final class Tls {
           applyCommonSettings(
                   SslContextBuilder.forClient().keyManager(credentials.key(), chain), credentials)
               .endpointIdentificationAlgorithm(
-                  // A null algorithm disables Netty 4.2's host name verification, because the
-                  // certificates name members and not hosts.
+                  // Passing null disables Netty 4.2's host name verification. That check does not
+                  // apply, because ssyncd's certificates contain member names instead of host
+                  // names.
                   null)
               .build(),
           reloadCount);

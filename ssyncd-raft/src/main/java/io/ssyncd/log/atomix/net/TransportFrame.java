@@ -6,8 +6,8 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * A request or response that is sent after the handshake. The big-endian encoding is {@code
- * length(4) kind(1) id(8)}, then {@code subject(1+n)} for a request, then the payload. The length
- * field does not count itself.
+ * length(4) kind(1) id(8)}, with sizes in bytes. A request continues with its subject, which has a
+ * one-byte length prefix. The payload comes last. The length field does not count itself.
  *
  * @param kind the frame type, one of this class's constants
  * @param id the request ID, which matches a response to its request

@@ -13,7 +13,7 @@ import io.ssyncd.log.atomix.roster.MemberListChange;
  * results are raw bytes, so Atomix never serialises records.
  */
 public final class StateMachineService extends AbstractPrimitiveService<Object> {
-  /** The operation that applies an entry to the state machine. */
+  /** The ID of the Atomix command that applies a log entry to ssyncd's state machine. */
   public static final OperationId APPLY = OperationId.command("a");
 
   /**

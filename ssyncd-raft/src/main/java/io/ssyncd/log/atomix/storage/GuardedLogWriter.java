@@ -144,10 +144,11 @@ public final class GuardedLogWriter extends RaftLogWriter {
     if (index - 1 <= commitIndex.getAsLong() && index - 1 <= delegate.getLastIndex()) {
       return;
     }
-    // Atomix is about to delete all log segments, so set the acknowledged index on disk to 0.
-    // Otherwise a crash before the next sync would look like a loss of acknowledged entries. Votes
-    // remain safe, because candidates are also compared with the snapshot's index (Raft paper,
-    // section 5.4.1).
+    // Atomix is about to delete all log segments, so reset the stored index of the last
+    // acknowledged entry to 0. Otherwise, after a crash before the next sync, the startup check
+    // would report that acknowledged entries were lost. This member still cannot vote for an
+    // outdated candidate, because it also requires the candidate's log to reach the index of the
+    // local snapshot (Raft paper, section 5.4.1).
     prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);

@@ -46,7 +46,9 @@ public final class RaftConfigurationFile {
     this.backupCopy = backupFile(directory);
   }
 
-  /** Returns the checksummed backup copy of Atomix's membership file. */
+  /**
+   * Returns the checksummed backup copy of the file in which Atomix stores the Raft configuration.
+   */
   public static ChecksummedFile backupFile(Path directory) {
     return new ChecksummedFile(directory, "configuration", MAX_BYTES);
   }

@@ -51,9 +51,10 @@ public final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
 
   /**
-   * The maximum delay between writing a snapshot and making it the current one. The delay lets the
-   * next log entry be applied, so that Atomix does not reload the snapshot. It also lets followers
-   * catch up, so that they do not need the snapshot.
+   * The longest time that a fully written snapshot waits before it becomes the current snapshot. It
+   * waits until one more log entry is applied, because Atomix would otherwise reload the state from
+   * the snapshot. It also waits for followers to catch up, because Atomix would otherwise send them
+   * the whole snapshot.
    */
   private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
